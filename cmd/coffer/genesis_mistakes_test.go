@@ -42,7 +42,7 @@ func TestPermanentMistakes(t *testing.T) {
 		"tokens without a native coin": {"\\[\\[\\w+\\]\\]\n(ID|Asset) = 'sol'\n(.+\n)+", "", "native coin must be listed"},
 		"a tip above the highest rate": {"MinTip = 1_000_000", "MinTip = 3_000_000_000_000", "must not exceed MaxRate"},
 		"rates without room":           {"MinRate = 1_000_000", "MinRate = 1_250_000_000_000", "no payout could ever be planned"},
-		"rates per vbyte":              {"MinRate = 1_500.*\nMaxRate = 200_000", "MinRate = 2\nMaxRate = 200", "per 1,000 vbytes"},
+		"rates per vbyte":              {"MinRate = 1_500.*\nMaxRate = 200_000", "MinRate = 2\nMaxRate = 200", "MaxRate is 0.20 sat/vB"},
 		"no first block":               {"Start = 1000", "", "entire history"},
 		"a host and port as Addr":      {"/ip4/10.0.0.3/tcp/7101", "127.0.0.1:17102", "member node-1: Addr"},
 		"a word as Addr":               {"/ip4/10.0.0.3/tcp/7101", "hello", "member node-1: Addr"},

@@ -123,7 +123,7 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 		"in 24 hours, up to 120,000.00 USDT can leave a small pool",
 		"in 24 hours, at most 2.00 BTC can leave a pool that holds its supply cap of 2.00 BTC",
 		"paying out half of custody takes at least 36 hours once the shares exceed the floors",
-		"fee rate from " + cli.Human("1500", 0, "") + " to " + cli.Human("200000", 0, "sat/kvB"),
+		"fee rate from 1.50 sat/vB to 200.00 sat/vB",
 		"take effect 2 days after the vote, lower ratios after 7 days",
 		"chain    btc on signet",
 		`operated by "operator 2"`,
@@ -195,7 +195,7 @@ func TestSolanaMaxRateMustCoverRentBeforeVersion4(t *testing.T) {
 		for i := range g.Pools {
 			g.Pools[i].CapHourFloor, g.Pools[i].CapDayFloor = fixed.Int{}, fixed.Int{}
 		}
-		if err := operation.CheckGenesis(g, "", ""); (err != nil) != tc.rejected || tc.rejected && !strings.Contains(err.Error(), "at least 2000000") {
+		if err := operation.CheckGenesis(g, "", ""); (err != nil) != tc.rejected || tc.rejected && !strings.Contains(err.Error(), "at least 2,000,000 micro-lamports") {
 			t.Errorf("%+v: %v", tc, err)
 		}
 	}

@@ -68,6 +68,10 @@ func TestGenesisTextAsOperatorsWriteIt(t *testing.T) {
 		"several on the way": func(s string) string {
 			return swap("Opt = 8000", `Opt = "80 %" # "x`)(swap("LT = 8000", `LT = "80%"`)(s))
 		},
+		"a duration":                 swap("LoanWindowSeconds = 86400", "LoanWindowSeconds = '24h'"),
+		"a duration in milliseconds": swap("AttemptMillis = 300000", `AttemptMillis = "5 minutes"`),
+		"an amount in a subunit":     func(s string) string { return strings.Replace(s, "MinSupply = '1'", "MinSupply = '1 sat'", 1) },
+		"no cap":                     swap("SupplyCap = '0'", "SupplyCap = 'none'"),
 		"a token in small letters": func(s string) string {
 			return strings.ReplaceAll(s, g.Assets[2].Token, strings.ToLower(g.Assets[2].Token))
 		},
@@ -97,19 +101,26 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 		old, new string
 		causes   []string
 	}{
-		"a ratio without quotes":   {"LTV = 7500", "LTV = 75 %", []string{"line ", "(LTV)", `"75 %"`}},
-		"a quoted number":          {"LTV = 7500", `LTV = "75"`, []string{"line ", "(LTV)", "7500"}},
-		"a ratio finer than known": {"LTV = 7500", `LTV = "75.001 %"`, []string{"(LTV)", "at most two decimals"}},
-		"a bonus of two meanings":  {"Bonus = 10500", `Bonus = "100 %"`, []string{"10000 for no bonus"}},
-		"a height that is none":    {"Start = 1234567", "Start = '1234.5'", []string{"(Start)", "expected a block height"}},
-		"another number in quotes": {"Final = 6", "Final = '6'", []string{"(Final)", "without quotes"}},
-		"too many decimals":        {"Decimals = 8", "Decimals = 800", []string{"line ", "(Decimals)", "0 to 255"}},
-		"an amount with a point":   {"MinSupply = '1'", "MinSupply = '0.5'", []string{"(MinSupply)", "base units"}},
-		"typographic quotes":       {"Name = 'test'", "Name = “test”", []string{"line ", "(Name)", "U+201C"}},
-		"another code page":        {"Brand = 'test'", "Brand = 't\xe9st'", []string{"line ", "0xe9", "UTF-8"}},
-		"an asset twice":           {"ID = 'usdt.eth'", "ID = 'btc'", []string{"asset btc is listed twice"}},
-		"a wrong token":            {"0x71C7", "0x71c7", []string{"asset usdt.eth: token", "checksum"}},
-		"a period without a value": {"RoundSeconds = 15", "RoundSeconds = 0", []string{"Params.RoundSeconds is missing or 0; the usual value is 15"}},
+		"a ratio without quotes":    {"LTV = 7500", "LTV = 75 %", []string{"line ", "(LTV)", `"75 %"`}},
+		"a quoted number":           {"LTV = 7500", `LTV = "75"`, []string{"line ", "(LTV)", "7500"}},
+		"a ratio finer than known":  {"LTV = 7500", `LTV = "75.001 %"`, []string{"(LTV)", "at most two decimals"}},
+		"a bonus of two meanings":   {"Bonus = 10500", `Bonus = "100 %"`, []string{"10000 for no bonus"}},
+		"a height that is none":     {"Start = 1234567", "Start = '1234.5'", []string{"(Start)", "expected a block height"}},
+		"another number in quotes":  {"Final = 6", "Final = '6'", []string{"(Final)", "without quotes"}},
+		"too many decimals":         {"Decimals = 8", "Decimals = 800", []string{"line ", "(Decimals)", "0 to 255"}},
+		"an amount with a point":    {"MinSupply = '1'", "MinSupply = '0.5'", []string{"(MinSupply)", "base units"}},
+		"a fraction":                {"LTV = 7500", "LTV = 0.65", []string{"line ", "(LTV)", "write a percentage, such as '65%'"}},
+		"a duration without quotes": {"LoanWindowSeconds = 86400", "LoanWindowSeconds = 24h", []string{"(LoanWindowSeconds)", "in quotes, such as '24h'"}},
+		"a quoted bare duration":    {"LoanWindowSeconds = 86400", "LoanWindowSeconds = '24'", []string{"(LoanWindowSeconds)", "unit of time"}},
+		"another asset's amount":    {"MinSupply = '1'", "MinSupply = '1 ETH'", []string{"(MinSupply)", "enter the amount in BTC"}},
+		"a cap of zero coins":       {"SupplyCap = '0'", "SupplyCap = '0 BTC'", []string{"(SupplyCap)", "means no cap"}},
+		"a ratio out of bounds":     {"RF = 1000", "RF = '120%'", []string{"pool btc", "is 120%, but must be at most 50%"}},
+		"a period out of bounds":    {"SetSeconds = 172800", "SetSeconds = '31d'", []string{"Params.SetSeconds", "is 31 days, but must be between 1 second and 30 days"}},
+		"typographic quotes":        {"Name = 'test'", "Name = “test”", []string{"line ", "(Name)", "U+201C"}},
+		"another code page":         {"Brand = 'test'", "Brand = 't\xe9st'", []string{"line ", "0xe9", "UTF-8"}},
+		"an asset twice":            {"ID = 'usdt.eth'", "ID = 'btc'", []string{"asset btc is listed twice"}},
+		"a wrong token":             {"0x71C7", "0x71c7", []string{"asset usdt.eth: token", "checksum"}},
+		"a period without a value":  {"RoundSeconds = 15", "RoundSeconds = 0", []string{"Params.RoundSeconds is missing or 0; the usual value is 15"}},
 	} {
 		if !strings.Contains(text, tc.old) {
 			t.Fatalf("%s: the text has no %q:\n%s", name, tc.old, text)

@@ -93,7 +93,7 @@ func TestGenesisModelsWithLitecoin(t *testing.T) {
 	}
 	model := filled(genesisOutput(t, "--networks", "bitcoin,litecoin"))
 	for _, c := range []struct{ old, new, cause string }{
-		{"Final = 24", "Final = 12", "between 24 and"},
+		{"Final = 24", "Final = 12", "between 24 blocks and"},
 		{"MinRate = 10_000", "MinRate = 1_500", "MinRate"},
 		{"Symbol = 'LTC'", "Symbol = 'BTC'", "price of BTC"},
 		{"bip122:12a765e31ffd4059bada1e25190f6e98", apitest.LitecoinCAIP2, "worthless test coins"},

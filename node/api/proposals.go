@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -111,7 +112,8 @@ func additionEffects(a ledger.Addition) []string {
 		if name := address.NetworkName(c.CAIP2); name != of {
 			of = name + " (" + of + ")"
 		}
-		lines := []string{fmt.Sprintf("chain %s: %s, scanned from block %d; maximum fee rate %d, minimum fee rate %d", c.Name, of, c.Start, c.MaxRate, c.MinRate)}
+		rate := units.Of("MaxRate", c.Name, ledger.Listing{})
+		lines := []string{fmt.Sprintf("chain %s: %s, scanned from block %d; maximum fee rate %s, minimum fee rate %s", c.Name, of, c.Start, rate.ShowUint(c.MaxRate), rate.ShowUint(c.MinRate))}
 		if c.Taproot {
 			lines = append(lines, fmt.Sprintf("chain %s: vaults and accounts get Taproot addresses. Existing addresses remain valid, and the change cannot be undone", c.Name))
 		}

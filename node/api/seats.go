@@ -2,8 +2,10 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/reach"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -134,6 +136,10 @@ func (v view) seatsEffects(p ledger.Proposal) []string {
 			wait += ", and waits for its external bond if the cover limit needs it, unless it replaces an offline member"
 		}
 		out = append(out, fmt.Sprintf("members: add %s, operated by %s, ID %s; %s", c.In.Name, c.In.Operator, c.In.ID, wait))
+		others := slices.DeleteFunc(slices.Clone(v.Epoch().Members), func(m ledger.Member) bool { return m.ID == c.Out || m.ID == c.In.ID })
+		if warning := reach.Warning(append(others, *c.In)); warning != "" {
+			out = append(out, "warning: "+warning)
+		}
 	}
 	if c.Out != (ledger.MemberID{}) {
 		out = append(out, fmt.Sprintf("members: remove %s, ID %s", v.name(c.Out), c.Out))

@@ -3,9 +3,9 @@ package api
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -75,21 +75,11 @@ func (c control) readVote(now view, in client.Vote) (ledger.Vote, error) {
 	}
 	if err != nil {
 		problem := c.problem(ledger.BadParam, "")
-		problem.Detail = err.Error()
+		problem.Detail = units.Reword(err.Error(), now.listing())
 		return v, problem
 	}
 	v.Hash, v.Proposal = p.Hash(), &p
 	return v, nil
-}
-
-// readValues replaces the values that were typed with a unit by the ledger's spelling.
-func (v view) readValues(changes []ledger.Change) (err error) {
-	for i, c := range changes {
-		if changes[i].Value, err = v.unitOf(c).read(c.Value); err != nil {
-			return fmt.Errorf("%s: %w", c.Name, err)
-		}
-	}
-	return nil
 }
 
 // outcome reports the state of a proposal after a vote that was cast at ledger time since. If the
@@ -153,7 +143,7 @@ func (v view) undoneBy(p ledger.Proposal) (hashes []string) {
 // whyRejected explains the ledger's rejection of a vote, or returns "" if its code says enough.
 func (v view) whyRejected(vote ledger.Vote) string {
 	if vote.Proposal != nil {
-		return v.WhyNot(*vote.Proposal)
+		return v.whyNot(*vote.Proposal)
 	}
 	if b, pending := v.Ballots.Get(vote.Hash.String()); pending {
 		if b.Passed != 0 && !vote.Yes && !v.Has(ledger.RevocableVotes) {
@@ -181,7 +171,7 @@ func (c control) previewChanges(_ context.Context, in *struct{ Body client.Chang
 	}
 	out, code := now.previewOfChanges(p)
 	if code != ledger.OK {
-		return nil, c.problem(code, now.WhyNot(p))
+		return nil, c.problem(code, now.whyNot(p))
 	}
 	return &reply[client.ChangesPreview]{*out}, nil
 }

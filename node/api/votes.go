@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -34,7 +35,7 @@ func (s *server) voteList(_ context.Context, v view, _ *ReadInput) (*client.Vote
 		out.Decided = append(out.Decided, v.decided(d))
 	}
 	for _, p := range v.Settings() {
-		shown := v.unitOf(ledger.Change{Pool: p.Pool, Name: p.Name}).show(p.Value)
+		shown := v.unitOf(ledger.Change{Pool: p.Pool, Name: p.Name}).Show(p.Value)
 		out.Settings = append(out.Settings, client.Setting{Pool: p.Pool, Name: p.Name, Value: p.Value})
 		out.SettingsShown = append(out.SettingsShown, shown)
 	}
@@ -253,7 +254,7 @@ func (v view) effects(p ledger.Proposal) []string {
 		} else if c.Pool != "" {
 			of = "pool " + c.Pool
 		}
-		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, v.unitOf(c).show(old), v.unitOf(c).show(c.Value)))
+		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, v.unitOf(c).Show(old), v.unitOf(c).Show(c.Value)))
 	}
 	return append(out, v.escrowEffects(p.Changes)...)
 }
@@ -284,7 +285,7 @@ func (v view) actEffect(p ledger.Proposal) string {
 	}
 	chain := address.ChainOfOutpoint(a.Coin)
 	native, _ := v.Native(chain)
-	return fmt.Sprintf("%s: coin %s of %s is credited to the treasury once a quorum has attested it", chain, a.Coin, coinUnit(native).show(a.Amount.String()))
+	return fmt.Sprintf("%s: coin %s of %s is credited to the treasury once a quorum has attested it", chain, a.Coin, units.Coin(native).Show(a.Amount.String()))
 }
 
 // awaitedVault returns the ledger's spelling of a vault that members can abandon, or else why they cannot.
@@ -376,6 +377,8 @@ type said struct{ Body client.Said }
 // proposal reads one, or says why it cannot. The lift of a halt names the cause
 // that this node shows, unless the operator named one.
 func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
+	assetID := view{c.b.View()}.assetID
+	p.Pool = assetID(p.Pool)
 	kind, ok := wordOf(proposalWords, p.Kind)
 	flag, known := wordOf(flagWords, p.Flag)
 	out := ledger.Proposal{Kind: kind, Text: p.Text, Pool: p.Pool, Flag: flag, Halt: p.Halt}
@@ -386,7 +389,7 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 		out.Halt = view{c.b.View()}.chargeOf(p.Halt)
 	}
 	for _, x := range p.Changes {
-		out.Changes = append(out.Changes, ledger.Change{Pool: x.Pool, Name: x.Name, Value: x.Value})
+		out.Changes = append(out.Changes, ledger.Change{Pool: assetID(x.Pool), Name: x.Name, Value: x.Value})
 	}
 	slices.SortFunc(out.Changes, func(a, b ledger.Change) int {
 		return slices.Compare([]string{a.Pool, a.Name}, []string{b.Pool, b.Name})
@@ -396,7 +399,7 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	}
 	if p.Amount != "" {
 		var err error
-		if p.Amount, err = (view{c.b.View()}).amountUnit(p).read(p.Amount); err != nil {
+		if p.Amount, err = (view{c.b.View()}).amountUnit(p).Read(p.Amount); err != nil {
 			return out, err.Error()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -28,14 +29,7 @@ const leastLitecoinRate = 10_000
 
 // leastMaxRate holds rates at which a public network confirms nothing. A MaxRate below them was
 // written in the wrong unit.
-var leastMaxRate = map[string]struct {
-	rate uint64
-	unit string
-}{
-	ledger.Bitcoin:  {1_000, "satoshis per 1,000 vbytes"},
-	ledger.Litecoin: {leastLitecoinRate, "litoshis per 1,000 vbytes"},
-	ledger.Ethereum: {1_000_000, "wei per gas"},
-}
+var leastMaxRate = map[string]uint64{ledger.Bitcoin: 1_000, ledger.Litecoin: leastLitecoinRate, ledger.Ethereum: 1_000_000}
 
 // publicNetwork returns the public network that c follows, if it follows one.
 func publicNetwork(c ledger.ChainParam) (address.Network, bool) {
@@ -85,7 +79,8 @@ func checkSolanaRent(c ledger.ChainParam, version uint64) error {
 	if c.Name != ledger.Solana || version >= rentExemptSince || c.MaxRate >= leastSolanaMaxRate {
 		return nil
 	}
-	return fmt.Errorf("MaxRate is %d, but must be at least %d before protocol version %d: it also limits the rent that each transfer pays, so every sweep and payout would fail", c.MaxRate, leastSolanaMaxRate, rentExemptSince)
+	rate := units.Of("MaxRate", c.Name, ledger.Listing{})
+	return fmt.Errorf("MaxRate is %s, but must be at least %s before protocol version %d: it also limits the rent that each transfer pays, so every sweep and payout would fail", rate.ShowUint(c.MaxRate), rate.ShowUint(leastSolanaMaxRate), rentExemptSince)
 }
 
 func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
@@ -96,6 +91,7 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 	public = public || isUnknown(c)
 	_, hasNative := listing.Native(c.Name)
 	hasAssets := slices.ContainsFunc(listing.Assets, func(a ledger.AssetParam) bool { return a.Chain == c.Name })
+	rate, tip := units.Of("MaxRate", c.Name, listing), units.Of("MinTip", c.Name, listing)
 	switch least := leastMaxRate[address.FamilyOf(c.Name).Name]; {
 	case c.Name == ledger.Solana && !solanaID.MatchString(c.CAIP2):
 		return errors.New("CAIP2 must be solana: followed by the first 32 characters of the network's genesis hash")
@@ -104,13 +100,13 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 	case c.Name == ledger.ICP && public != (c.CAIP2 == icpMainnet || c.CAIP2 == address.NamespaceICP+":"+icpMainKeyHash):
 		return fmt.Errorf("the main network has CAIP2 = '%s' and needs no RootKey, and any other network needs its own CAIP2 and RootKey", icpMainnet)
 	case c.MinTip > c.MaxRate:
-		return fmt.Errorf("MinTip is %d, but must not exceed MaxRate, which is %d", c.MinTip, c.MaxRate)
+		return fmt.Errorf("MinTip is %s, but must not exceed MaxRate, which is %s", tip.ShowUint(c.MinTip), rate.ShowUint(c.MaxRate))
 	case ledger.IsEVM(c.Name) && 2*c.MinRate+c.MinTip > c.MaxRate:
-		return fmt.Errorf("twice MinRate plus MinTip is %d, which exceeds MaxRate, so no payout could ever be planned", 2*c.MinRate+c.MinTip)
-	case public && c.MaxRate < least.rate:
-		return fmt.Errorf("MaxRate is %d, which is too low for any payout to confirm: its unit is %s", c.MaxRate, least.unit)
+		return fmt.Errorf("twice MinRate plus MinTip is %s, which exceeds MaxRate, so no payout could ever be planned", rate.ShowUint(2*c.MinRate+c.MinTip))
+	case public && c.MaxRate < least:
+		return fmt.Errorf("MaxRate is %s, which is too low for any payout to confirm: write at least '%s'", rate.ShowUint(c.MaxRate), rate.ShowUint(least))
 	case public && c.Name == ledger.Litecoin && c.MinRate < leastLitecoinRate:
-		return fmt.Errorf("MinRate is %d, but must be at least %d litoshis per 1,000 vbytes: few Litecoin nodes relay a fee bump, so a cheaper payout could stay unconfirmed", c.MinRate, leastLitecoinRate)
+		return fmt.Errorf("MinRate is %s, but must be at least %s: few Litecoin nodes relay a fee bump, so a cheaper payout could stay unconfirmed", rate.ShowUint(c.MinRate), rate.ShowUint(leastLitecoinRate))
 	case public && c.Start == 0 && c.Name != ledger.Solana: // The Solana adapter reads accounts instead of blocks.
 		return errors.New("the first block (Start) is missing or 0, so every node would read the chain's entire history: set it to the current height")
 	case hasAssets && !hasNative && address.FamilyOf(c.Name).Float:

@@ -1,69 +1,15 @@
 package operation
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
 )
-
-// inDollars reports whether a key of a genesis, or a parameter of a vote, is in whole dollars.
-func inDollars(key string) bool {
-	key = plainKey(key)
-	return key == "escrowdebtcap" || key == "escrowmaxloan"
-}
-
-var thousands = regexp.MustCompile(`^[0-9]{1,3}(,[0-9]{3})+[^0-9.,]*$`)
-
-// wholeDollars reads an amount such as 250000, $250,000 or 250000 USD.
-func wholeDollars(_, text string) (uint64, error) {
-	number := strings.TrimSpace(strings.TrimPrefix(typed.Clean(text), "$"))
-	if number == "" || number != "0" && strings.ContainsAny(number[:1], "0,") { // A shell turns $50000 into 0000.
-		return 0, errors.New("expected whole dollars, such as 250000: if you wrote a $ sign, your shell may have removed it with the first digit")
-	}
-	if strings.Contains(number, ".000") { // It may separate thousands.
-		return 0, errors.New("expected whole dollars without a point, such as 250000")
-	}
-	if thousands.MatchString(number) { // Whole dollars have no decimal comma.
-		number = strings.ReplaceAll(number, ",", "")
-	}
-	units, err := typed.Amount(number, 0, "USD")
-	if err != nil {
-		return 0, fmt.Errorf("expected whole dollars, such as 250000: %w", err)
-	}
-	n, err := strconv.ParseUint(units, 10, 63)
-	if err != nil {
-		return 0, errors.New("the amount is too large")
-	}
-	return n, nil
-}
-
-// settingValue converts the value of a parameter, as an operator types it, to its spelling in a proposal.
-func settingValue(name, value string) (string, error) {
-	parse := wholeDollars
-	switch text := typed.Clean(value); {
-	case name == "escrow_guardians" && (text == "" || strings.EqualFold(text, "none")):
-		return "", nil
-	case name == "escrow_guardians":
-		keys, err := guardianKeys(strings.Split(text, ","))
-		return strings.Join(keys, ","), err
-	case isRatio(name) && strings.HasSuffix(text, "%"):
-		parse = basisPoints
-	case isRatio(name) && strings.HasPrefix(name, "escrow_") && len(text) < len("100") && text != "0":
-		return "", fmt.Errorf("a plain number is in basis points: write %s%% if you mean a percentage", typed.Printable(text))
-	case !inDollars(name):
-		return value, nil
-	}
-	n, err := parse(name, value)
-	return strconv.FormatUint(n, 10), err
-}
 
 // describeEscrows prints the conditions of escrow loans, if a genesis enables them.
 func describeEscrows(out io.Writer, g ledger.Genesis) {

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,7 +26,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 		"escrow_guardians=" + keys[2] + ", 0x" + strings.ToUpper(keys[0]) + "\n" + keys[1]: strings.Join(keys, ","),
 	} {
 		name, value, _ := strings.Cut(input, "=")
-		if got, err := settingValue(name, value); err != nil || got != want {
+		if got, err := proposedValue(io.Discard, name, value); err != nil || got != want {
 			t.Errorf("%s: %q, %v; want %q", input, got, err, want)
 		}
 	}
@@ -36,7 +37,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 		"escrow_guardians=abc": "key 1 is invalid", "escrow_guardians=" + keys[0] + "," + keys[0]: "key 2 is listed twice",
 	} {
 		name, value, _ := strings.Cut(input, "=")
-		if got, err := settingValue(name, value); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := proposedValue(io.Discard, name, value); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %q, %v; want an error with %q", input, got, err, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -49,6 +50,10 @@ this command does:
 Every operator creates genesis.cbor from the same file. Compare the "cluster" line of the summary:
 it must be identical on every machine. The command never replaces the genesis of a node that is
 running or holds key shares. Once the node has run, the member IDs cannot change.
+
+Write values with their units and in quotes, such as '65%', '5 BTC', '24h' or '500 gwei'. A bare
+number is in basis points, base units or seconds. Both forms give the same cluster, and an unusual
+value causes a warning.
 
 The file is checked for mistakes that no vote could correct. To recreate the genesis of an existing
 cluster that has such a mistake, pass its "cluster" line with --cluster.
@@ -97,7 +102,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 			if err != nil {
 				return err
 			}
-			printWarnings(cmd, g)
+			defer printWarnings(cmd.ErrOrStderr(), g) // They follow the summary, which is longer than a screen.
 			if id, err := node.ReadIdentity(dir); !check && err == nil && !g.Epoch.Has(id) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the node in %s is not a member in this genesis. Its member ID is %s.\n", dir, id)
 			}
@@ -136,7 +141,7 @@ func CheckGenesis(g ledger.Genesis, dir, cluster string) error {
 		err = genesischeck.Check(g, time.Now())
 	}
 	if err != nil {
-		return fmt.Errorf("genesis: %w", err)
+		return fmt.Errorf("genesis: %s", units.Reword(err.Error(), g.Listing()))
 	}
 	return nil
 }
@@ -175,7 +180,8 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 		} else {
 			fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
 		}
-		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", cli.Human(fmt.Sprint(c.MinRate), 0, ""), cli.Human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[address.FamilyOf(c.Name).Name])
+		rate := units.Of("MaxRate", c.Name, g.Listing())
+		fmt.Fprintf(out, "         fee rate from %s to %s\n", rate.ShowUint(c.MinRate), rate.ShowUint(c.MaxRate))
 		if c.Kind != "" {
 			fmt.Fprintf(out, "         kind %s, payouts stop after %s without a finalized block\n", c.Kind, span(c.OutageMillis()/1000))
 		}
@@ -204,11 +210,7 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s\n", span(g.Params.SetSeconds), span(g.Params.LowerSeconds))
 	fmt.Fprintf(out, "         a halt or freeze is lifted %s after the vote\n", span(g.Params.LiftSeconds))
 	fmt.Fprintf(out, "         a new member gets key shares after %s, and stays in quarantine for another %s\n", span(g.Params.AdmitSeconds), span(g.Params.SeatSeconds))
-}
-
-// feeRateUnits are the units of a chain's fee rates, where it has an established one.
-var feeRateUnits = map[string]string{
-	ledger.Bitcoin: " sat/kvB", ledger.Litecoin: " litoshi/kvB", ledger.Ethereum: " wei per gas", ledger.Solana: " micro-lamports per compute unit",
+	describePermanent(out, g)
 }
 
 func networkOf(c ledger.ChainParam) string {

@@ -11,20 +11,19 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
-	"github.com/pelletier/go-toml/v2/unstable"
 )
 
 // ReadGenesis reads a genesis from the TOML file that an operator edited. It applies the rules of the
 // encoding itself, such as the order of lists.
-func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true, ratios) }
+func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true, inLedgerUnits) }
 
 // readEntries is ReadGenesis for a file that, unless whole is set, has only some entries of the lists, as
 // in a proposal to list a chain or an asset. edit rewrites the text before it is decoded.
@@ -123,145 +122,15 @@ func badParams(p ledger.Params) error {
 		at.Set(given.Field(i))
 		err := good.Validate()
 		name, value := "Params."+given.Type().Field(i).Name, given.Field(i).Uint()
-		switch {
+		switch u := units.Of(given.Type().Field(i).Name, "", ledger.Listing{}); {
 		case err == nil:
 		case value == 0:
-			errs = append(errs, fmt.Errorf("%s is missing or 0; the usual value is %d", name, usual))
+			errs = append(errs, fmt.Errorf("%s is missing or 0; the usual value is %s", name, u.ShowUint(usual)))
 		default:
-			errs = append(errs, fmt.Errorf("%s = %d: %w", name, value, err))
+			errs = append(errs, fmt.Errorf("%s: %s", name, units.Reword(err.Error(), ledger.Listing{})))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// ratioKeys are the keys whose numbers are basis points.
-var ratioKeys = []string{
-	"base", "opt", "s1", "s2", "rf", "ltv", "lt", "bonus", "liqfee", "caphourbps", "capdaybps",
-	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps", "theftcoverbps", "losscoverbps",
-	"floatdiscountbps", "escrowltv", "escrowlt", "escrowbonus", "escrowratebps", "escrowfixedratebps",
-}
-
-// isRatio reports whether a key is in basis points. It also accepts the names that votes use, such as
-// cap_hour_bps.
-func isRatio(key string) bool {
-	return slices.Contains(ratioKeys, plainKey(key))
-}
-
-func plainKey(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
-
-// ratios rewrites the percentages in a TOML text as basis points, such as "75 %" as 7500.
-func ratios(b []byte) ([]byte, error) {
-	r := rewriter{text: b}
-	var p unstable.Parser
-	p.Reset(b)
-	for p.NextExpression() {
-		if err := r.walk(p.Expression()); err != nil {
-			return nil, err
-		}
-	}
-	if err := errors.Join(r.open...); err != nil {
-		return nil, err
-	}
-	return append(r.out, b[r.read:]...), nil // The decoder reports syntax errors more clearly.
-}
-
-// rewriter copies a text with some of its values changed.
-type rewriter struct {
-	text, out []byte
-	read      int     // the number of bytes of text that have been copied to out
-	open      []error // the placeholders that have not been filled in
-}
-
-func (r *rewriter) walk(n *unstable.Node) error {
-	if n.Kind == unstable.InlineTable || n.Kind == unstable.Array {
-		for c := n.Children(); c.Next(); {
-			if err := r.walk(c.Node()); err != nil {
-				return err
-			}
-		}
-	}
-	if n.Kind != unstable.KeyValue {
-		return nil
-	}
-	key := ""
-	for k := n.Key(); k.Next(); {
-		key = string(k.Node().Data)
-	}
-	v := n.Value()
-	from := int(v.Raw.Offset)
-	at := func(err error) error {
-		return fmt.Errorf("line %d (%s): %w", 1+bytes.Count(r.text[:from], []byte("\n")), key, err)
-	}
-	text := string(v.Data)
-	if v.Kind == unstable.String && slices.Contains(templateKeys, strings.ToLower(key)) && strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") {
-		r.open = append(r.open, at(errors.New("replace the placeholder "+typed.Printable(text))))
-		return nil
-	}
-	parse := basisPoints
-	if strings.EqualFold(key, "start") {
-		parse = blockHeight
-	} else if inDollars(key) {
-		parse = wholeDollars
-	} else if !isRatio(key) {
-		parse = nil
-	}
-	if v.Kind != unstable.String || parse == nil {
-		return r.walk(v)
-	}
-	points, err := parse(key, text)
-	if err != nil {
-		return at(err)
-	}
-	r.out = strconv.AppendUint(append(r.out, r.text[r.read:from]...), points, 10)
-	r.read = from + int(v.Raw.Length)
-	return nil
-}
-
-// templateKeys are the keys that have a placeholder in the template. The values of other keys are
-// never shown, in case the file is not a genesis and contains a secret.
-var templateKeys = []string{"id", "operator", "addr", "start", "token", "symbol"}
-
-// groupedDigits matches a number as block explorers show it, such as 21,000,000.
-var groupedDigits = regexp.MustCompile(`^[0-9]{1,3}([,.'\pZ][0-9]{3})+$`)
-
-// blockHeight reads a height that was left in the quotes of its placeholder. It may be in hex, as
-// Ethereum nodes report it.
-func blockHeight(_, text string) (uint64, error) {
-	digits, base := strings.ReplaceAll(typed.Clean(text), "_", ""), 10
-	if rest, ok := strings.CutPrefix(digits, "0x"); ok {
-		digits, base = rest, 16
-	} else if groupedDigits.MatchString(digits) {
-		digits = strings.Join(strings.FieldsFunc(digits, func(r rune) bool { return r < '0' || r > '9' }), "")
-	}
-	height, err := strconv.ParseUint(digits, base, 63)
-	if err != nil {
-		return 0, errors.New("expected a block height, such as 250000")
-	}
-	return height, nil
-}
-
-// basisPoints reads a percentage. A Bonus is stored with the principal, as 10500 for 5%, so "5%" and
-// "105%" mean the same.
-func basisPoints(key, text string) (uint64, error) {
-	number, percent := strings.CutSuffix(typed.Clean(text), "%")
-	units, err := typed.Amount(number, 2, "%")
-	if !percent || err != nil {
-		return 0, errors.New(`expected a percentage with at most two decimals, such as "75%", or basis points without quotes, such as 7500`)
-	}
-	n, err := strconv.ParseUint(units, 10, 64)
-	if err != nil {
-		return 0, errors.New("the percentage is too large")
-	}
-	const whole = 10_000
-	if strings.HasSuffix(plainKey(key), "bonus") {
-		switch {
-		case n == whole:
-			return 0, fmt.Errorf("%s is ambiguous: write 10000 for no bonus, or 20000 for a bonus of 100%%", typed.Shown(text))
-		case n < whole:
-			n += whole
-		}
-	}
-	return n, nil
 }
 
 // guardianKeys reads the public keys of guardians as people paste them, and sorts them.
@@ -319,7 +188,7 @@ func ReadAnyGenesis(path string) (g ledger.Genesis, name string, err error) {
 	default:
 		g, err = readEntries(path, true, func(text []byte) ([]byte, error) {
 			text = placeholderToken.ReplaceAll(text, []byte("Token = '0x1111111111111111111111111111111111111111'"))
-			return ratios(placeholderLine.ReplaceAll(text, nil))
+			return inLedgerUnits(placeholderLine.ReplaceAll(text, nil))
 		})
 	}
 	return g, name, err

@@ -79,7 +79,7 @@ func networkEntries(n address.Rollup) (g ledger.Genesis, err error) {
 
 // decodeModel reads the text of a model, with zero values in place of its placeholders.
 func decodeModel(model []byte) (g ledger.Genesis, err error) {
-	text, err := ratios(placeholderLine.ReplaceAll(model, nil))
+	text, err := inLedgerUnits(placeholderLine.ReplaceAll(model, nil))
 	if err != nil {
 		return g, err
 	}

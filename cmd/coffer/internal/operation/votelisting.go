@@ -14,11 +14,11 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/internal/bounded"
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/spf13/cobra"
 )
 
@@ -46,18 +46,11 @@ func listingCmd(cmd *cobra.Command, read func(ctx context.Context, c *client.Con
 		} else {
 			p.Kind, p.Add.Asset, p.Add.Pool = "asset", keysOf(g.Assets[0]), keysOf(g.Pools[0])
 		}
-		printWarnings(cmd, g)
+		printWarnings(cmd.ErrOrStderr(), g)
 		return propose(ctx, s, c, p)
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	return cmd
-}
-
-// printWarnings writes to standard error, so that the warnings also reach those who use --json.
-func printWarnings(cmd *cobra.Command, g ledger.Genesis) {
-	for _, w := range genesischeck.Warnings(g) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s.\n", w)
-	}
 }
 
 // namesNoFile reports whether an argument that may be a file's name has to be read as something else.
@@ -112,7 +105,7 @@ with "coffer vote asset", which you can do on the same day.` + listingForm,
 		if start != "" || returns || noReturns {
 			return ledger.Genesis{}, cli.Usagef("--start, --returns and --no-returns apply only to a network's name: set Start and NoReturns in %s", a[0])
 		}
-		g, err := readEntries(a[0], false, ratios)
+		g, err := readEntries(a[0], false, inLedgerUnits)
 		if err == nil && len(g.Chains) != 1 {
 			err = cli.Usagef("%s has %d [[Chains]] entries, but must have exactly one", a[0], len(g.Chains))
 		}
@@ -139,7 +132,7 @@ func chainNamed(name, start string) (g ledger.Genesis, err error) {
 		return g, err
 	}
 	c := g.Chains[0]
-	if c.Start, err = blockHeight("", start); err != nil {
+	if c.Start, err = units.BlockHeight(start); err != nil {
 		return g, cli.Usagef("--start %s: %w", typed.Shown(start), err)
 	}
 	return ledger.Genesis{Chains: []ledger.ChainParam{c}}, nil
@@ -178,7 +171,7 @@ func litecoinChain(ctx context.Context, c *client.Control, network, start string
 		return g, err
 	}
 	chain := g.Chains[0]
-	if chain.Start, err = blockHeight("", cmp.Or(start, "1")); err != nil {
+	if chain.Start, err = units.BlockHeight(cmp.Or(start, "1")); err != nil {
 		return g, cli.Usagef("--start %s: %w", typed.Shown(start), err)
 	}
 	chain.CAIP2, err = address.UTXOCAIP2(network)
@@ -207,7 +200,7 @@ version 4.` + listingForm,
 		if len(a) == 1 && namesNoFile(a[0]) {
 			return assetNamed(ctx, c, strings.ToLower(typed.Clean(a[0])))
 		}
-		g, err := readEntries(a[0], false, ratios)
+		g, err := readEntries(a[0], false, inLedgerUnits)
 		switch {
 		case err != nil:
 			return g, err

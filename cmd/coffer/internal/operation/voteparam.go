@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -24,8 +26,9 @@ cluster. It shows the old and new values, and how many loans they would make unh
 ask for confirmation, so run it with --dry-run first.
 
 Write each value with its unit, as in ltv=74%, cap_day='5 BTC', price_max_age=90s or
-max_rate='500 gwei'. A bare number is in basis points, base units or seconds, so cap_day=5 means
-five satoshis. "coffer votes --settings" shows both forms. The values none, 0 and 0% remove a cap.
+max_rate='500 gwei'. A bare number is in basis points, base units or seconds, so ltv=65 means 0.65%
+and cap_day=5 means five satoshis. "coffer votes --settings" shows both forms. The values none, 0
+and 0% remove a cap.
 
 A chain has these parameters, which require protocol version 4. Bitcoin and Litecoin have only the
 first two.
@@ -68,7 +71,7 @@ all.
 		Example: "  coffer vote param ltv=74% lt=79% --pool btc --dry-run --dir ./n1\n  coffer vote param cap_day='5 BTC' --pool btc --text 'limit the damage of a theft' --dir ./n1\n  coffer vote param max_rate='1000 gwei' --chain eth --text 'gas is expensive' --dir ./n1",
 		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
-		p, err := paramProposal(pool, chain, a)
+		p, err := paramProposal(s.Cmd.ErrOrStderr(), pool, chain, a)
 		if err != nil {
 			return err
 		}
@@ -99,15 +102,16 @@ func showDryRun(ctx context.Context, s *session.Session, c *client.Control, chan
 	})
 }
 
-// paramProposal reads arguments of the form NAME=VALUE. The node converts the units that depend on its ledger.
-func paramProposal(pool, chain string, a []string) (client.Proposal, error) {
+// paramProposal reads arguments of the form NAME=VALUE, and warns of bare numbers that are probably meant in another
+// unit.
+func paramProposal(warnings io.Writer, pool, chain string, a []string) (client.Proposal, error) {
 	p := client.Proposal{Kind: "set"}
 	for _, x := range a {
 		name, value, ok := strings.Cut(x, "=")
 		if !ok || name == "" {
 			return p, cli.Usagef("%q: expected NAME=VALUE, with quotes around a value that has a space, as in cap_day='5 BTC'", x)
 		}
-		value, err := settingValue(name, value)
+		value, err := proposedValue(warnings, name, value)
 		if err != nil {
 			return p, cli.Usagef("%s: %w", name, err)
 		}
@@ -122,6 +126,27 @@ func paramProposal(pool, chain string, a []string) (client.Proposal, error) {
 		p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
 	}
 	return p, nil
+}
+
+// proposedValue returns what a proposal carries for a typed value. It converts ratios and dollars, because nodes of
+// earlier releases do not. The node converts the other units.
+func proposedValue(warnings io.Writer, name, value string) (string, error) {
+	text, u := typed.Clean(value), units.Of(name, "", ledger.Listing{})
+	switch {
+	case name == "escrow_guardians" && (text == "" || strings.EqualFold(text, "none")):
+		return "", nil
+	case name == "escrow_guardians":
+		keys, err := guardianKeys(strings.Split(text, ","))
+		return strings.Join(keys, ","), err
+	case u.Kind == units.Ratio && strings.HasPrefix(name, "escrow_") && units.IsBare(text) && len(text) < len("100") && text != "0":
+		return "", fmt.Errorf("a plain number is in basis points: write %s%% if you mean a percentage", text)
+	case u.Unusual(text) != "":
+		fmt.Fprintf(warnings, "Warning: %s\n", unusualValue(name+"="+text, text, u))
+	}
+	if u.Kind == units.Ratio || u.Kind == units.Dollars {
+		return u.Read(text)
+	}
+	return value, nil
 }
 
 // isChainSetting reports whether a parameter belongs to a chain.
