@@ -20,6 +20,7 @@ func printGenesisModel(cmd *cobra.Command, model modelValues, codes []string, di
 		if model.members, err = readFounders(codes); err != nil {
 			return cli.Usagef("%w", err)
 		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "Found %d member codes.\n", len(model.members))
 	}
 	if dir != "" {
 		if model.starts, err = readStarts(cmd, model, dir); err != nil {
@@ -35,6 +36,7 @@ func printGenesisModel(cmd *cobra.Command, model modelValues, codes []string, di
 			fmt.Fprintf(cmd.ErrOrStderr(), "Replace this placeholder: %s\n", line)
 		}
 	}
+	printWarnings(cmd.ErrOrStderr(), ledger.Genesis{Epoch: ledger.Epoch{Members: model.members}})
 	if model.guardians == nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), noGuardiansWarning)
 	}
@@ -47,6 +49,11 @@ func readFounders(codes []string) ([]ledger.Member, error) {
 	members, err := parseMemberCodes(codes...)
 	if err != nil {
 		return nil, err
+	}
+	for i, m := range members {
+		if first := slices.IndexFunc(members, func(other ledger.Member) bool { return other.ID == m.ID }); first < i {
+			return nil, fmt.Errorf("member codes %d and %d describe the same node, operated by %q: pass each member once", first+1, i+1, m.Operator)
+		}
 	}
 	if len(members) < 3 || len(members) > ledger.MaxMembers {
 		return nil, fmt.Errorf("expected 3 to %d member codes, including your own, but found %d", ledger.MaxMembers, len(members))

@@ -30,6 +30,7 @@ const (
 	codeAlphabet      = "abcdefghijklmnopqrstuvwxyz234567"
 	codeTextOffset    = 2 + len(ledger.MemberID{})
 	codeChecksumBytes = 5
+	codeMaxBytes      = 1024 // three times what the ledger's limits allow
 )
 
 var codeEncoding = base32.NewEncoding(codeAlphabet).WithPadding(base32.NoPadding)
@@ -46,64 +47,41 @@ func codeChecksum(body []byte) []byte {
 	return sum[:codeChecksumBytes]
 }
 
-// parseMemberCodes reads one or more codes as people paste them. It ignores case, spaces, line breaks and
-// punctuation, including the quotation marks of email. Errors never repeat the text, which could be a secret.
-func parseMemberCodes(words ...string) (members []ledger.Member, err error) {
-	text := strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, strings.Join(words, ""))
-	text, ok := strings.CutPrefix(text, codePrefix)
-	if !ok {
-		return nil, fmt.Errorf(`expected a member code, which begins with %s: "coffer node code" prints it on the member's machine`, codePrefix)
-	}
-	for i, code := range strings.Split(text, codePrefix) {
-		m, err := decodeMemberCode(code)
-		if err != nil {
-			return nil, fmt.Errorf("member code %d: %w", i+1, err)
-		}
-		if first := slices.IndexFunc(members, func(other ledger.Member) bool { return other.ID == m.ID }); first >= 0 {
-			return nil, fmt.Errorf("member codes %d and %d describe the same node, operated by %q: pass each member once", first+1, i+1, m.Operator)
-		}
-		members = append(members, m)
-	}
-	return members, nil
-}
-
-// decodeMemberCode decodes the text after codePrefix.
-func decodeMemberCode(code string) (m ledger.Member, err error) {
+// decodeMemberCode decodes the code at the start of the text after codePrefix. chars is its length, or 0 if the
+// checksum does not confirm it.
+func decodeMemberCode(code string) (m ledger.Member, chars int, err error) {
 	const headerChars = 8 // one block of base32, which includes the length
-	mistyped := errors.New("the checksum does not match, so a character is mistyped: copy the code again")
-	truncated := errors.New("characters are missing: copy the whole code, and put it in quotes if it spans several lines")
 	if len(code) < headerChars {
-		return m, truncated
+		return m, 0, errCodeTruncated
 	}
 	header, err := codeEncoding.DecodeString(code[:headerChars])
 	if err != nil {
-		return m, mistyped
+		return m, 0, errCodeMistyped
 	}
 	length := int(binary.BigEndian.Uint16(header))
-	chars := codeEncoding.EncodedLen(length)
-	if len(code) < chars {
-		return m, truncated
+	end := length - codeChecksumBytes
+	if end < codeTextOffset || length > codeMaxBytes {
+		return m, 0, errCodeMistyped
+	}
+	if chars = codeEncoding.EncodedLen(length); len(code) < chars {
+		return m, 0, errCodeTruncated
 	}
 	data, err := codeEncoding.DecodeString(code[:chars])
-	end := length - codeChecksumBytes
-	if err != nil || end < codeTextOffset || !bytes.Equal(data[end:], codeChecksum(data[:end])) {
-		return m, mistyped
-	}
-	if len(code) > chars {
-		return m, fmt.Errorf("it is followed by text that is not a member code, because it does not begin with %s", codePrefix)
+	if err != nil || !bytes.Equal(data[end:], codeChecksum(data[:end])) {
+		return m, 0, errCodeMistyped
 	}
 	fields := strings.Split(string(data[codeTextOffset:end]), "\n")
 	if len(fields) != 3 || fields[1] == "" {
-		return m, errors.New("its format is unknown: check that all operators use the same release")
+		return m, chars, errors.New("its format is unknown: check that all operators use the same release")
 	}
 	m = ledger.Member{ID: ledger.MemberID(data[2:]), Name: fields[0], Operator: fields[1], Addr: fields[2]}
-	return m, checkMemberText(m)
+	return m, chars, checkMemberText(m)
 }
+
+var (
+	errCodeMistyped  = errors.New("the checksum does not match, so a character is mistyped or missing: copy the code again")
+	errCodeTruncated = errors.New("characters are missing: copy the whole code, and put it in quotes if it spans several lines")
+)
 
 // checkMemberText applies the ledger's length limits, and rejects text that could control a terminal.
 func checkMemberText(m ledger.Member) error {

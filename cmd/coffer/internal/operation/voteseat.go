@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -64,7 +65,7 @@ func newcomer(cmd *cobra.Command, in *client.Newcomer) *cobra.Command {
 }
 
 // memberCodeStart also matches a code whose prefix is damaged, because a member ID in hex has no such letter.
-var memberCodeStart = regexp.MustCompile(`(?i)^\W*co|[g-wyz].{64}`)
+var memberCodeStart = regexp.MustCompile(`(?is)^\W*co|[g-wyz].{64}`)
 
 // described completes in from a member ID, or from a member code that the shell may have split into several words.
 // Flags take precedence over the code.
@@ -81,7 +82,7 @@ func described(notes io.Writer, in *client.Newcomer, words []string) error {
 		if err != nil {
 			return cli.Usagef("%w", err)
 		}
-		if len(members) > 1 {
+		if members = slices.Compact(members); len(members) > 1 { // "coffer node join" prints the code twice.
 			return cli.Usagef("expected one member code, but found %d: propose one new member at a time", len(members))
 		}
 		m := members[0]
