@@ -133,3 +133,12 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 		}
 	}
 }
+
+func TestPrintedGenesisKeepsTheFloorsOfCaps(t *testing.T) {
+	g := lendingGenesis()
+	g.Version, g.Pools[0].CapDayFloor = ledger.NewestRules, fixed.New(120_000_000)
+	text := genesisText(t, g)
+	if got, err := made(t, text); err != nil || got.Hash() != g.Hash() || strings.Count(text, "Floor") != 1 {
+		t.Errorf("want the same genesis, and only the floor that is set: %v\n%s", err, text)
+	}
+}

@@ -219,8 +219,8 @@ type PoolParam struct {
 
 	// The floors are base units that may leave even if the share of custody is less. They need
 	// protocol version 4. CapHour and CapDay take precedence.
-	CapHourFloor fixed.Int `cbor:"24,keyasint,omitzero" toml:",omitempty"`
-	CapDayFloor  fixed.Int `cbor:"25,keyasint,omitzero" toml:",omitempty"`
+	CapHourFloor fixed.Int `cbor:"24,keyasint,omitzero"`
+	CapDayFloor  fixed.Int `cbor:"25,keyasint,omitzero"`
 }
 
 // HasFloors reports whether an outflow cap of the pool has a floor.

@@ -17,7 +17,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/genesischeck"
-	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )
 
@@ -90,7 +89,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				if asJSON {
 					return json.NewEncoder(cmd.OutOrStdout()).Encode(g)
 				}
-				return toml.NewEncoder(cmd.OutOrStdout()).SetIndentTables(true).Encode(g)
+				return writeGenesis(cmd.OutOrStdout(), g)
 			}
 			g, err := ReadGenesis(from)
 			if err == nil {

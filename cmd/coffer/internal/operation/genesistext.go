@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -19,11 +20,26 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/pelletier/go-toml/v2"
 )
 
 // ReadGenesis reads a genesis from the TOML file that an operator edited. It applies the rules of the
 // encoding itself, such as the order of lists.
 func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true, inLedgerUnits) }
+
+// unsetFloor matches a floor of zero, whose key releases before 0.4.0 reject. The encoder cannot omit it, because its
+// option omitempty drops every amount.
+var unsetFloor = regexp.MustCompile(`(?m)^ *Cap(Hour|Day)Floor = '0'\n`)
+
+// writeGenesis writes the text from which ReadGenesis recreates g. It has bare numbers, which every release can read.
+func writeGenesis(out io.Writer, g ledger.Genesis) error {
+	var text bytes.Buffer
+	if err := toml.NewEncoder(&text).SetIndentTables(true).Encode(g); err != nil {
+		return err
+	}
+	_, err := out.Write(unsetFloor.ReplaceAll(text.Bytes(), nil))
+	return err
+}
 
 // readEntries is ReadGenesis for a file that, unless whole is set, has only some entries of the lists, as
 // in a proposal to list a chain or an asset. edit rewrites the text before it is decoded.
