@@ -4,7 +4,8 @@
 #     bash .ci/bucket.sh COMMAND...
 #
 # COFFER_TEST_BUCKET gives the command the address of an empty bucket, and COFFER_TEST_BUCKET_CREDENTIALS
-# its credentials file. Unless weed is in PATH, micromamba installs it from conda-forge.
+# its credentials file. With the suffix -versioned, the address names a second bucket, which has versioning
+# enabled. Unless weed is in PATH, micromamba installs it from conda-forge.
 set -euo pipefail
 version=4.18
 : "${1:?usage: bucket.sh COMMAND...}"
@@ -46,7 +47,8 @@ server=$!
 trap '{ kill -9 $server && wait $server; } 2>/dev/null || true; rm -rf "$dir" "${sockets[@]}"' EXIT
 
 export COFFER_TEST_BUCKET=http://127.0.0.1:$port/coffer COFFER_TEST_BUCKET_CREDENTIALS=$dir/credentials
-until echo "user = admin:$admin" | curl -K - -sf -m 30 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -X PUT -o /dev/null "$COFFER_TEST_BUCKET"; do
+put() { echo "user = admin:$admin" | curl -K - -sf -m 30 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -X PUT -o /dev/null "$@"; }
+until put "$COFFER_TEST_BUCKET"; do
 	if ! kill -0 $server 2>/dev/null || ((++next > 300)); then
 		echo "SeaweedFS did not start:" >&2
 		tail "$dir/log" >&2
@@ -54,6 +56,13 @@ until echo "user = admin:$admin" | curl -K - -sf -m 30 --noproxy '*' --aws-sigv4
 	fi
 	sleep 1
 done
+versioning='<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Status>Enabled</Status></VersioningConfiguration>'
+hash=$(printf %s "$versioning" | sha256sum | cut -d ' ' -f 1) # Older versions of curl sign this hash but do not send it.
+if ! put "$COFFER_TEST_BUCKET-versioned" ||
+	! put -H 'Content-Type: application/xml' -H "x-amz-content-sha256: $hash" -d "$versioning" "$COFFER_TEST_BUCKET-versioned?versioning="; then
+	echo "SeaweedFS did not create a versioned bucket" >&2
+	exit 1
+fi
 # For about 15 seconds after its election, the master waits for more volume servers and blocks uploads.
 sleep 20
 "$@"

@@ -58,8 +58,11 @@ func (s *session) connect(ctx context.Context) error {
 			return err
 		}
 	}
-	s.connected, s.needsBackup, s.id, s.end, s.marked = true, true, next.ID, l.end(), 0
-	s.intact = l.reaches(s.end)
+	end := l.end()
+	if s.intact, err = s.dest.reaches(ctx, l, end); err != nil {
+		return err
+	}
+	s.connected, s.needsBackup, s.id, s.end, s.marked = true, true, next.ID, end, 0
 	s.routine.restart(object{}, 0) // A new snapshot also repairs any damage.
 	return nil
 }
@@ -127,7 +130,7 @@ func (s *session) open(ctx context.Context) error {
 	if s.id != "" {
 		return nil
 	}
-	if _, err := s.dest.list(ctx); err != nil { // Another node may have claimed the location at the same time.
+	if _, err := s.dest.checkOwner(ctx); err != nil { // Another node may have claimed the location at the same time.
 		return err
 	}
 	named := datadir.Journal{ID: randomID(), Location: s.location, Credentials: s.credentials}

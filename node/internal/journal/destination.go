@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/memlimit"
@@ -20,8 +19,8 @@ const (
 	// A request may take requestTimeout, plus the time for its bytes at a rate of 1 Mbit/s.
 	requestTimeout    = 10 * time.Second
 	minBytesPerSecond = 128 << 10
-	// listTimeout allows for the 43,200 pages of a day, which a bucket lists in 44 requests.
-	listTimeout = 2 * time.Minute
+	// A download has stalled if progressBytes do not arrive within requestTimeout.
+	progressBytes = 64 << 10
 	// maxOwnerBytes is more than two hashes in hexadecimal and their labels.
 	maxOwnerBytes = 1 << 10
 )
@@ -30,21 +29,52 @@ var (
 	errForeign = errors.New("the location holds the journal of another member or cluster: give each node a location of its own")
 	errMissing = errors.New("the location no longer holds this node's journal: it was unmounted, emptied or replaced")
 	errDamaged = errors.New("the journal is damaged")
+	// Some servers end the listing of a versioned bucket at a page that has delete markers. Snapshots
+	// are listed last, so a reader never mistakes the listed part for an older, intact journal.
+	errUnlisted = errors.New("the storage omits existing objects from its listings, so a recovery could not read the journal: " +
+		"move the journal to other storage, or to a bucket without versioning")
+	errStalled = errors.New("the storage stopped responding")
 )
+
+// readPauses precede the repetitions of a failed download. A recovery needs up to 43,200 downloads
+// to succeed, so they outlast a short outage.
+var readPauses = []time.Duration{0, 0, 2 * time.Second, 8 * time.Second}
 
 // destination is the storage of one member's journal. Each of its requests has a deadline.
 type destination struct {
 	store objectstore.Store
 	owner []byte
 	count func(writtenBytes int) // called once for each request
+
+	// Tests reduce these.
+	stallTimeout time.Duration
+	window       int
 }
 
 func newDestination(store objectstore.Store, cluster ledger.Hash, member ledger.MemberID) destination {
-	return destination{store, fmt.Appendf(nil, "coffer/journal/1\ncluster %s\nmember %s\n", cluster, member), func(int) {}}
+	return destination{
+		store: store, owner: fmt.Appendf(nil, "coffer/journal/1\ncluster %s\nmember %s\n", cluster, member), count: func(int) {},
+		stallTimeout: requestTimeout, window: windowObjects,
+	}
 }
 
 func withDeadline(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, requestTimeout+time.Duration(size/minBytesPerSecond)*time.Second)
+}
+
+// withStallTimer returns a context that ends when the timer fires. The caller resets it on progress.
+func withStallTimer(ctx context.Context, timeout time.Duration) (context.Context, *time.Timer, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(errStalled) })
+	return ctx, timer, func() { timer.Stop(); cancel(nil) }
+}
+
+// explainStall replaces the cancellation that a stall timer causes.
+func explainStall(ctx context.Context, err error) error {
+	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
+		return errStalled
+	}
+	return err
 }
 
 func (d destination) put(ctx context.Context, name string, content []byte) error {
@@ -58,31 +88,70 @@ func (d destination) put(ctx context.Context, name string, content []byte) error
 	return nil
 }
 
-// get returns at most the first limit bytes of an object.
-func (d destination) get(ctx context.Context, name string, limit int64) ([]byte, error) {
+// download makes one attempt to get at most the first limit bytes of an object.
+func (d destination) download(ctx context.Context, name string, limit int64) ([]byte, error) {
 	ctx, cancel := withDeadline(ctx, limit)
 	defer cancel()
+	ctx, stalled, stop := withStallTimer(ctx, d.stallTimeout)
+	defer stop()
 	d.count(0)
 	r, err := d.store.Get(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, explainStall(ctx, err)
 	}
 	defer func() { _ = r.Close() }() // It is only read.
-	limited := memlimit.NewReader(io.LimitReader(r, limit))
+	limited := memlimit.NewReader(&progressReader{r: io.LimitReader(r, limit), progress: func() { stalled.Reset(d.stallTimeout) }})
 	defer limited.Release()
-	return io.ReadAll(limited)
+	b, err := io.ReadAll(limited)
+	return b, explainStall(ctx, err)
+}
+
+// progressReader calls progress after every progressBytes.
+type progressReader struct {
+	r        io.Reader
+	progress func()
+	bytes    int
+}
+
+func (r *progressReader) Read(b []byte) (int, error) {
+	n, err := r.r.Read(b)
+	if r.bytes += n; r.bytes >= progressBytes {
+		r.bytes = 0
+		r.progress()
+	}
+	return n, err
+}
+
+// get repeats a failed download after each of the pauses.
+func (d destination) get(ctx context.Context, name string, limit int64, pauses ...time.Duration) ([]byte, error) {
+	for ; ; pauses = pauses[1:] {
+		b, err := d.download(ctx, name, limit)
+		if err == nil || len(pauses) == 0 || errors.Is(err, fs.ErrNotExist) || errors.Is(err, memlimit.ErrExceeded) {
+			return b, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(pauses[0]):
+		}
+	}
 }
 
 // read passes an object to decode. The error wraps errDamaged if the object is missing or invalid.
 func (d destination) read(ctx context.Context, name string, limit int64, decode func([]byte) error) error {
-	b, err := d.get(ctx, name, limit)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return damaged(name, fs.ErrNotExist)
-	case err != nil:
-		return err
+	for repeated := false; ; repeated = true {
+		b, err := d.get(ctx, name, limit, readPauses...)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return damaged(name, fs.ErrNotExist)
+		case err != nil:
+			return fmt.Errorf("download %s: %w", name, err)
+		}
+		// A response that does not announce its length can break off without an error.
+		if err := damaged(name, decode(b)); repeated || !errors.Is(err, errDamaged) {
+			return err
+		}
 	}
-	return damaged(name, decode(b))
 }
 
 // damaged blames an object for err, unless err is nil or its cause is this machine or this release.
@@ -110,19 +179,18 @@ func (d destination) delete(ctx context.Context, name string) error {
 	return d.store.Delete(ctx, name)
 }
 
-// list returns the journal's objects, or errForeign.
-func (d destination) list(ctx context.Context) (listing, error) {
-	switch owner, err := d.get(ctx, ownerName, maxOwnerBytes); {
+// checkOwner reports whether the location names its owner, and returns errForeign if that is another
+// member. It is the first request to a location, so it does not pause: an unreachable one should be
+// reported quickly.
+func (d destination) checkOwner(ctx context.Context) (owned bool, err error) {
+	owner, err := d.get(ctx, ownerName, maxOwnerBytes, 0, 0)
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		return nil, err
-	case !bytes.Equal(owner, d.owner):
-		return nil, errForeign
+		return false, nil
+	case err == nil && !bytes.Equal(owner, d.owner):
+		return false, errForeign
 	}
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	d.count(0)
-	return d.store.List(ctx, "")
+	return err == nil, err
 }
 
 // closeAll marks every open ID as closed.
@@ -133,28 +201,6 @@ func (d destination) closeAll(ctx context.Context, l listing) error {
 		}
 	}
 	return nil
-}
-
-// Probe tests that a node could keep its journal at the source, by writing, reading and deleting
-// one small object. It reports whether an open journal is there, and is safe beside a running node.
-func Probe(ctx context.Context, src Source) (open bool, err error) {
-	d, err := src.open()
-	if err != nil {
-		return false, err
-	}
-	l, err := d.list(ctx)
-	if err != nil {
-		return false, err
-	}
-	name := "probe-" + randomID()
-	if err := d.put(ctx, name, d.owner); err != nil {
-		return false, err
-	}
-	read, err := d.get(ctx, name, maxOwnerBytes)
-	if err == nil && !slices.Equal(read, d.owner) {
-		err = errors.New("a test object had different content when it was read back")
-	}
-	return len(l.openIDs()) > 0, errors.Join(err, d.delete(ctx, name))
 }
 
 func randomID() string {

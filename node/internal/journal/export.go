@@ -114,7 +114,7 @@ func (r reader) run(ctx context.Context) (h *history, sum Summary, err error) {
 		if l.end() == (object{}) {
 			return nil, sum, errors.New("the location holds no journal: check that it is correct and mounted")
 		}
-		if slices.Equal(l, previous) {
+		if l.equal(previous) {
 			break
 		}
 		previous = l
@@ -132,8 +132,8 @@ func (r reader) run(ctx context.Context) (h *history, sum Summary, err error) {
 func (r reader) readListed(ctx context.Context, l listing) (*history, Summary, error) {
 	damage := fmt.Errorf("%w: it has no snapshot", errDamaged)
 	end := l.end()
-	others := slices.DeleteFunc(l.objects(kindSnapshot), func(o object) bool { return o.series == end.series })
-	for _, o := range slices.Backward(append(others, inSeries(end.series, l.objects(kindSnapshot))...)) {
+	others := slices.DeleteFunc(slices.Clone(l.snapshots), func(o object) bool { return o.series == end.series })
+	for _, o := range slices.Backward(append(others, inSeries(end.series, l.snapshots)...)) {
 		base, at, err := r.getSnapshot(ctx, o, r.genesis, maxSnapshotBytes)
 		if errors.Is(err, errDamaged) {
 			damage = err
@@ -149,7 +149,7 @@ func (r reader) readListed(ctx context.Context, l listing) (*history, Summary, e
 				return nil, sum, err
 			}
 		}
-		err = r.replay(ctx, h, inSeries(o.series, l.objects(kindPage)))
+		err = r.replayAll(ctx, h, r.pagesFrom(ctx, l, o))
 		if err == nil && h.state.Head != end.head {
 			err = fmt.Errorf("%w: it cannot be replayed beyond height %d, but it once reached height %d", errDamaged, h.state.Height, end.last)
 		}
@@ -171,7 +171,19 @@ func (r reader) whyClosed(l listing) string {
 	return ""
 }
 
-// replay extends h by the pages of its series. Pages overlap if a write was repeated.
+func (r reader) replayAll(ctx context.Context, h *history, batches iter.Seq2[[]object, error]) error {
+	for pages, err := range batches {
+		if err == nil {
+			err = r.replay(ctx, h, pages)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replay extends h by pages of its series. Pages overlap if a write was repeated.
 func (r reader) replay(ctx context.Context, h *history, pages []object) error {
 	start := h.state.Height
 	if r.log == nil {

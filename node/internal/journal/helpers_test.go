@@ -35,14 +35,18 @@ func must[T any](v T, err error) T {
 // member applies the log of a real ledger as a node does, and steps its journal by hand.
 type member struct {
 	*session
-	t        *testing.T
-	cluster  *plantest.Cluster
-	state    *ledger.State
-	headers  []ledger.Header
-	dir      string
-	restored bool
-	onPut    func(name string, content []byte) error // may change the content
-	onGet    func(name string)
+	t          *testing.T
+	cluster    *plantest.Cluster
+	state      *ledger.State
+	headers    []ledger.Header
+	dir        string
+	restored   bool
+	onPut      func(name string, content []byte) error // may change the content
+	onGet      func(name string)
+	onDelete   func(name string) error
+	onList     func(visit func(name string) error) error                        // may add names
+	hides      func(name string) bool                                           // from listings
+	onDownload func(ctx context.Context, name string, content []byte) io.Reader // may return nil
 }
 
 func newMember(t *testing.T, c *plantest.Cluster) *member {
@@ -177,6 +181,22 @@ func (m *member) wantWitness(head ledger.Hash) {
 	}
 }
 
+// wantWitnessAt reads the journal through a destination, with its hooks and limits.
+func (m *member) wantWitnessAt(d destination) {
+	m.t.Helper()
+	_, sum, err := reader{destination: d, genesis: m.state.Genesis, id: &m.id}.run(m.t.Context())
+	if err != nil || sum.NoWitness != "" || sum.State.Head != m.state.Head {
+		m.t.Fatalf("the journal does not lead to the member's state: %v; no witness: %q", err, sum.NoWitness)
+	}
+}
+
+func (m *member) wantWitnessErr(want error) {
+	m.t.Helper()
+	if got := m.WitnessErr(); !errors.Is(got, want) {
+		m.t.Fatalf("WitnessErr returned %v, want %v", got, want)
+	}
+}
+
 func (m *member) wantNoWitness(src Source, why string) {
 	m.t.Helper()
 	if sum, _ := m.export(src); !strings.Contains(sum.NoWitness, why) {
@@ -218,5 +238,37 @@ func (s hookedStore) Get(ctx context.Context, name string) (io.ReadCloser, error
 	if s.m.onGet != nil {
 		s.m.onGet(name)
 	}
-	return s.Store.Get(ctx, name)
+	r, err := s.Store.Get(ctx, name)
+	if err != nil || s.m.onDownload == nil {
+		return r, err
+	}
+	defer r.Close()
+	content, err := io.ReadAll(r)
+	if faulty := s.m.onDownload(ctx, name, content); faulty != nil {
+		return io.NopCloser(faulty), err
+	}
+	return io.NopCloser(bytes.NewReader(content)), err
+}
+
+func (s hookedStore) Delete(ctx context.Context, name string) error {
+	if s.m.onDelete != nil {
+		if err := s.m.onDelete(name); err != nil {
+			return err
+		}
+	}
+	return s.Store.Delete(ctx, name)
+}
+
+func (s hookedStore) List(ctx context.Context, visit func(string) error) error {
+	if s.m.onList != nil {
+		if err := s.m.onList(visit); err != nil {
+			return err
+		}
+	}
+	return s.Store.List(ctx, func(name string) error {
+		if s.m.hides != nil && s.m.hides(name) {
+			return nil
+		}
+		return visit(name)
+	})
 }

@@ -1,9 +1,12 @@
 package journal
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -32,11 +35,19 @@ func (o object) name() string {
 	return fmt.Sprintf("%s-%s-%012d-%012d-%d-%s", o.kind, o.series, o.first, o.last, o.millis, o.head)
 }
 
+// parseObject accepts only a name that the object has itself, so it need not check each field.
 func parseObject(name string) (o object, ok bool) {
-	var head []byte
-	_, err := fmt.Sscanf(strings.ReplaceAll(name, "-", " "), "%s %s %d %d %d %x", &o.kind, &o.series, &o.first, &o.last, &o.millis, &head)
+	f := strings.Split(name, "-")
+	if len(f) != 6 || f[0] != kindSnapshot && f[0] != kindPage && f[0] != kindMark || f[1] == "" {
+		return o, false
+	}
+	o.kind, o.series = strings.Clone(f[0]), strings.Clone(f[1]) // A substring would retain the name.
+	o.first, _ = strconv.ParseUint(f[2], 10, 64)
+	o.last, _ = strconv.ParseUint(f[3], 10, 64)
+	o.millis, _ = strconv.ParseUint(f[4], 10, 64)
+	head, _ := hex.DecodeString(f[5])
 	copy(o.head[:], head)
-	return o, err == nil && o.name() == name
+	return o, o.name() == name
 }
 
 // compare orders objects by age, even if they belong to different histories.
@@ -44,64 +55,19 @@ func (o object) compare(other object) int {
 	return cmp.Or(cmp.Compare(o.millis, other.millis), cmp.Compare(o.last, other.last))
 }
 
-func byHeight(a, b object) int { return cmp.Compare(a.last, b.last) }
-
-// listing is the sorted names of a journal's objects.
-type listing []string
-
-func (l listing) has(name string) bool {
-	_, found := slices.BinarySearch(l, name)
-	return found
+// byHeight orders the objects of a series. Only equal objects of one kind compare as equal.
+func byHeight(a, b object) int {
+	return cmp.Or(cmp.Compare(a.last, b.last), cmp.Compare(a.millis, b.millis), cmp.Compare(a.first, b.first), bytes.Compare(a.head[:], b.head[:]))
 }
 
-// openIDs returns the IDs that were opened and not closed.
-func (l listing) openIDs() (ids []string) {
-	for _, name := range l {
-		if id, ok := strings.CutPrefix(name, openPrefix); ok && !l.has(closedPrefix+id) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+// replacedBy reports whether a journal that has the snapshot base no longer needs o.
+func (o object) replacedBy(base object) bool {
+	return o.compare(base) < 0 && (o.kind == kindSnapshot || o.millis+keptLogMillis < base.millis)
 }
 
-// objects returns the objects of the given kinds, oldest first.
-func (l listing) objects(kinds ...string) (found []object) {
-	for _, name := range l {
-		if o, ok := parseObject(name); ok && slices.Contains(kinds, o.kind) {
-			found = append(found, o)
-		}
-	}
-	slices.SortStableFunc(found, object.compare)
-	return found
-}
-
-// inSeries filters objects in place, and sorts them by height.
+// inSeries returns the objects that belong to a series, sorted by height.
 func inSeries(series string, objects []object) []object {
-	objects = slices.DeleteFunc(objects, func(o object) bool { return o.series != series })
-	slices.SortStableFunc(objects, byHeight)
+	objects = slices.DeleteFunc(slices.Clone(objects), func(o object) bool { return o.series != series })
+	slices.SortFunc(objects, byHeight)
 	return objects
-}
-
-// reaches reports whether the names lead from the newest snapshot of a series to its end.
-func (l listing) reaches(end object) bool {
-	snapshots := inSeries(end.series, l.objects(kindSnapshot))
-	if len(snapshots) == 0 {
-		return false
-	}
-	height := snapshots[len(snapshots)-1].last
-	for _, page := range inSeries(end.series, l.objects(kindPage)) {
-		if page.first <= height+1 {
-			height = max(height, page.last)
-		}
-	}
-	return height == end.last
-}
-
-// end returns the highest object of the newest series, or the zero value if there is none.
-func (l listing) end() object {
-	all := l.objects(kindSnapshot, kindPage, kindMark)
-	if len(all) == 0 {
-		return object{}
-	}
-	return slices.MaxFunc(inSeries(all[len(all)-1].series, all), byHeight)
 }

@@ -28,11 +28,15 @@ type session struct {
 func (s *session) stop() {
 	s.publish(progress{})
 	s.routine.wait()
-	s.setSnapshotErr(nil)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.snapshotErr, s.defect = nil, nil
 }
 
 // step stores the newly certified entries.
-func (s *session) step(ctx context.Context) progress {
+func (s *session) step(ctx context.Context) progress { return s.witness(s.advanceJournal(ctx)) }
+
+func (s *session) advanceJournal(ctx context.Context) progress {
 	if err := errors.Join(s.connect(ctx), s.checkBackup()); err != nil {
 		return progress{err: err}
 	}
@@ -137,8 +141,8 @@ func (s *session) newestSnapshot(c ledger.Certificate, view *ledger.State) (snap
 	return snapshot{}, errNoRoot
 }
 
-func (s *session) raftPosition() (at raftPosition) {
-	at.Term, at.Index = s.cfg.Node.RaftPosition()
+func (w *Writer) raftPosition() (at raftPosition) {
+	at.Term, at.Index = w.cfg.Node.RaftPosition()
 	return at
 }
 

@@ -54,7 +54,8 @@ type Writer struct {
 	progress    progress
 	changed     chan struct{} // closed and replaced when progress is set
 	wanted      uint64        // the greatest height for which a signer has waited
-	maintenance error         // why the last routine snapshot failed
+	snapshotErr error         // why the last routine snapshot or pruning failed
+	defect      error         // why the last round of maintenance found the journal to be no witness
 }
 
 // progress is the result of a step.
@@ -63,6 +64,9 @@ type progress struct {
 	stored      uint64 // the journal has the log up to this height
 	needsBackup bool   // a journal could not be marked closed, and no backup records that yet
 	err         error
+
+	open      bool  // the journal has an ID
+	noWitness error // why the step found the journal to be no witness
 }
 
 // unlimited is each height of progress for a node without a journal.
@@ -170,7 +174,7 @@ func (w *Writer) Err() error {
 
 // Public describes a result of Err without the journal's location, which the errors of storage contain.
 func Public(err error) string {
-	for _, known := range []error{errNoRoot, errNeedsBackup, errMissing, errForeign} {
+	for _, known := range []error{errNoRoot, errNeedsBackup, errMissing, errForeign, errUnlisted} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}
@@ -182,13 +186,13 @@ func Public(err error) string {
 func (w *Writer) SnapshotErr() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.maintenance
+	return w.snapshotErr
 }
 
 func (w *Writer) setSnapshotErr(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.maintenance = err
+	w.snapshotErr = err
 }
 
 func (w *Writer) publish(p progress) {

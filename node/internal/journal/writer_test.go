@@ -192,7 +192,7 @@ func TestSnapshotSchedule(t *testing.T) {
 	for wait, r := range map[uint64]routine{
 		maxSnapshotMillis: {snapshotBytes: 10, logBytes: 10},
 		minSnapshotMillis: {snapshotBytes: 10, logBytes: 11},
-		retryMillis:       {},
+		retryMillis:       {retryAfter: retryMillis},
 	} {
 		if r.due(wait-1) || !r.due(wait) {
 			t.Errorf("%+v does not become due after %d ms", r, wait)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -19,14 +18,15 @@ const (
 	// maxAttempts is low, so that a caller learns why a request fails before its own deadline.
 	maxAttempts = 3
 
-	// maxListed ends a listing that a server never completes. It is one object a second for 12 days.
-	maxListed = 1 << 20
+	// maxRepeats ends a listing in which the server goes in circles. Any other listing has no limit.
+	maxRepeats = 16
 )
 
 type bucket struct {
-	at      address
-	client  *minio.Client
-	secrets redact.Secrets
+	at        address
+	client    *minio.Client
+	secrets   redact.Secrets
+	transport transport
 }
 
 func openBucket(location, credentialsFile string) (Store, error) {
@@ -38,7 +38,11 @@ func openBucket(location, credentialsFile string) (Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &bucket{at: at}
+	network, err := minio.DefaultTransport(at.secure)
+	if err != nil {
+		return nil, err
+	}
+	b := &bucket{at: at, transport: transport{next: network, queryTimeout: queryTimeout}}
 	b.secrets.AddLogin(l.keyID, l.secretKey)
 	b.secrets.AddLogin("", l.sessionToken)
 	b.client, err = minio.New(at.host, &minio.Options{
@@ -46,6 +50,7 @@ func openBucket(location, credentialsFile string) (Store, error) {
 		Secure:     at.secure,
 		Region:     l.region,
 		MaxRetries: maxAttempts,
+		Transport:  &b.transport,
 	})
 	if err != nil {
 		return nil, b.explain(context.Background(), err)
@@ -125,26 +130,28 @@ func (d download) Read(p []byte) (int, error) {
 	return n, d.explain(err)
 }
 
-func (b *bucket) List(ctx context.Context, prefix string) ([]string, error) {
-	var names []string
-	listed := 0
-	for object := range b.client.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{Prefix: b.at.prefix + prefix}) {
+func (b *bucket) List(ctx context.Context, visit func(name string) error) error {
+	var sample string // It is replaced ever more rarely, so it recurs in a cycle of any length.
+	listed, repeats := 0, 0
+	for object := range b.client.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{Prefix: b.at.prefix}) {
 		if object.Err != nil {
-			return nil, b.explain(ctx, object.Err)
+			return b.explain(ctx, object.Err)
 		}
-		if listed++; listed > maxListed {
-			return nil, b.explain(ctx, fmt.Errorf("the listing exceeds the limit of %d objects", maxListed))
+		if listed++; object.Key == sample {
+			repeats++
+		} else if listed&(listed-1) == 0 {
+			sample = object.Key
 		}
-		if rest, ok := strings.CutPrefix(object.Key, b.at.prefix+prefix); ok && validName.MatchString(prefix+rest) {
-			names = append(names, prefix+rest)
+		if repeats > maxRepeats {
+			return b.explain(ctx, errors.New("the server keeps repeating its listing"))
+		}
+		if name, ok := strings.CutPrefix(object.Key, b.at.prefix); ok && validName.MatchString(name) {
+			if err := visit(name); err != nil {
+				return err
+			}
 		}
 	}
-	// The client ends a cancelled listing without an error.
-	if err := ctx.Err(); err != nil {
-		return nil, b.explain(ctx, err)
-	}
-	slices.Sort(names)
-	return slices.Compact(names), nil
+	return b.explain(ctx, ctx.Err()) // The client ends a cancelled listing without an error.
 }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
@@ -157,3 +164,5 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 	}
 	return b.explain(ctx, err)
 }
+
+func (b *bucket) Versioned() bool { return b.transport.sawDeleteMarker.Load() }

@@ -22,6 +22,9 @@ const (
 	// write, the file is assumed to be left over from a crash.
 	temporaryPrefix = ".coffer-put-"
 	abandonedAfter  = time.Hour
+
+	// listBatch is the number of entries that List reads at a time, as in a page of a bucket's listing.
+	listBatch = 1000
 )
 
 // directory stores each object in a file. System calls cannot be cancelled, so they run in
@@ -131,27 +134,55 @@ func (d *directory) Get(ctx context.Context, name string) (io.ReadCloser, error)
 	return source, nil
 }
 
-// List also removes abandoned temporary files, which saves Put from reading the directory.
-func (d *directory) List(ctx context.Context, prefix string) ([]string, error) {
-	var names []string
-	err := d.await(ctx, d.start(ctx, func() error {
-		entries, err := os.ReadDir(d.path)
+func (d *directory) List(ctx context.Context, visit func(name string) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	names := make(chan string)
+	result := d.start(ctx, func() error { return d.explain(d.scan(ctx, names)) })
+	for {
+		select {
+		case name := <-names:
+			if err := visit(name); err != nil {
+				return err
+			}
+		case err := <-result:
+			return err
+		case <-ctx.Done():
+			return d.await(ctx, nil)
+		}
+	}
+}
+
+// scan sends the name of each object. It also removes abandoned temporary files, which saves Put from
+// reading the directory.
+func (d *directory) scan(ctx context.Context, names chan<- string) error {
+	dir, err := os.Open(d.path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for {
+		entries, err := dir.ReadDir(listBatch)
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
 		for _, entry := range entries {
 			name := entry.Name()
 			if strings.HasPrefix(name, temporaryPrefix) {
 				if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
 					_ = os.Remove(filepath.Join(d.path, name)) // The mount may be read-only.
 				}
-			} else if !entry.IsDir() && strings.HasPrefix(name, prefix) && validName.MatchString(name) {
-				names = append(names, name)
+			} else if !entry.IsDir() && validName.MatchString(name) {
+				select {
+				case names <- name:
+				case <-ctx.Done():
+					return ctx.Err()
+				}
 			}
 		}
-		return d.explain(err)
-	}))
-	if err != nil {
-		return nil, err
 	}
-	return names, nil
 }
 
 func (d *directory) Delete(ctx context.Context, name string) error {
@@ -166,3 +197,5 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 		return d.explain(atomicfile.SyncDir(d.path))
 	}))
 }
+
+func (*directory) Versioned() bool { return false }

@@ -37,7 +37,7 @@ func TestOnlyAbandonedFilesAreRemoved(t *testing.T) {
 		path := filepath.Join(dir, name)
 		check(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, modified, modified)))
 	}
-	wantNames(t, open(t, dir, ""), "", "object")
+	wantNames(t, open(t, dir, ""), "object")
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 2 || left[0].Name() != temporaryPrefix+"new" {
 		t.Errorf("the directory has %v (%v)", left, err)
 	}

@@ -20,10 +20,13 @@ type Store interface {
 	Put(ctx context.Context, name string, r io.Reader, size int64) error
 	// Get opens an object, or returns fs.ErrNotExist. The context also applies to reading it.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
-	// List returns the sorted names that begin with prefix.
-	List(ctx context.Context, prefix string) ([]string, error)
+	// List passes every name to visit, in any order, and ends at the first error. It holds only a part
+	// of the listing in memory. A name may be repeated, and visit may delete the objects that it gets.
+	List(ctx context.Context, visit func(name string) error) error
 	// Delete removes an object, and succeeds if there is none.
 	Delete(ctx context.Context, name string) error
+	// Versioned reports whether a response has shown that the store keeps deleted objects.
+	Versioned() bool
 }
 
 // Open returns the store at an absolute directory or at https://HOST/BUCKET/PREFIX. It reads the

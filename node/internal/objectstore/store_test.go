@@ -46,10 +46,19 @@ func get(ctx context.Context, s Store, name string) (string, error) {
 	return string(content), err
 }
 
+func list(ctx context.Context, s Store) (names []string, err error) {
+	err = s.List(ctx, func(name string) error {
+		names = append(names, name)
+		return nil
+	})
+	slices.Sort(names)
+	return names, err
+}
+
 // callAll returns the error of each method.
 func callAll(ctx context.Context, s Store) map[string]error {
 	_, getErr := get(ctx, s, "a")
-	_, listErr := s.List(ctx, "")
+	_, listErr := list(ctx, s)
 	return map[string]error{"Get": getErr, "List": listErr, "Delete": s.Delete(ctx, "a"), "Put": put(ctx, s, "a", "content")}
 }
 
@@ -62,10 +71,10 @@ func wantUnavailable(t *testing.T, s Store) {
 	}
 }
 
-func wantNames(t *testing.T, s Store, prefix string, want ...string) {
+func wantNames(t *testing.T, s Store, want ...string) {
 	t.Helper()
-	if got, err := s.List(t.Context(), prefix); err != nil || !slices.Equal(got, want) {
-		t.Fatalf("List(%q) = %v, %v; want %v", prefix, got, err, want)
+	if got, err := list(t.Context(), s); err != nil || !slices.Equal(got, want) {
+		t.Fatalf("List = %v, %v; want %v", got, err, want)
 	}
 }
 
@@ -82,6 +91,7 @@ func TestDirectory(t *testing.T) {
 		check(t, os.MkdirAll(filepath.Join(root, path), 0o700))
 		return open(t, filepath.Join(root, path), "")
 	})
+	deleteWhileListing(t, open(t, t.TempDir(), ""))
 	wantUnavailable(t, open(t, filepath.Join(root, "unmounted"), ""))
 }
 
@@ -105,17 +115,31 @@ func TestBucket(t *testing.T) {
 		t.Setenv("AWS_SECRET_ACCESS_KEY", l.secretKey)
 		wantUnavailable(t, open(t, root, credentialsFile(t, strings.Replace(testLogin, testKeyID, l.keyID, 1))))
 	})
-	t.Run("several pages", func(t *testing.T) {
-		s, names := open(t, root+"pages", credentials), make([]string, 1005)
-		var puts errgroup.Group
-		puts.SetLimit(8)
-		for i := range names {
-			names[i] = fmt.Sprintf("%04d", i)
-			puts.Go(func() error { return put(t.Context(), s, names[i], "x") })
-		}
-		check(t, puts.Wait())
-		wantNames(t, s, "", names...)
+	t.Run("several pages", func(t *testing.T) { deleteWhileListing(t, open(t, root+"pages", credentials)) })
+	t.Run("versioned", func(t *testing.T) {
+		versioned := location + "-versioned/" + rand.Text() + "/"
+		conformance(t, func(t *testing.T, path string) Store { return open(t, versioned+path, credentials) })
 	})
+}
+
+// deleteWhileListing empties a store of more than one page, except for one object.
+func deleteWhileListing(t *testing.T, s Store) {
+	ctx, names := t.Context(), make([]string, listBatch+5)
+	var puts errgroup.Group
+	puts.SetLimit(8)
+	for i := range names {
+		names[i] = fmt.Sprintf("%04d", i)
+		puts.Go(func() error { return put(ctx, s, names[i], "") })
+	}
+	check(t, puts.Wait())
+	wantNames(t, s, names...)
+	check(t, s.List(ctx, func(name string) error {
+		if name == "1002" {
+			return nil
+		}
+		return s.Delete(ctx, name)
+	}))
+	wantNames(t, s, "1002")
 }
 
 // conformance checks the contract of Store. at opens an empty store at a relative path.
@@ -134,17 +158,19 @@ func conformance(t *testing.T, at func(t *testing.T, path string) Store) {
 		if _, err := s.Get(ctx, "a"); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("Get of a deleted object returned %v", err)
 		}
-		wantNames(t, s, "")
+		wantNames(t, s)
 	})
 	t.Run("listing", func(t *testing.T) {
 		s := at(t, "node-1")
-		wantNames(t, s, "")
+		wantNames(t, s)
 		check(t, errors.Join(put(ctx, at(t, "node-10"), "log-3", "x"), put(ctx, at(t, "node-1/log-4"), "log-5", "x")))
 		for _, name := range []string{"log-2", "state.1", "log-10"} {
 			check(t, put(ctx, s, name, "x"))
 		}
-		wantNames(t, s, "", "log-10", "log-2", "state.1")
-		wantNames(t, s, "log-", "log-10", "log-2")
+		wantNames(t, s, "log-10", "log-2", "state.1")
+		if err := s.List(ctx, func(string) error { return io.ErrClosedPipe }); !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("List returned %v instead of the visitor's error", err)
+		}
 	})
 	t.Run("failed Put", func(t *testing.T) {
 		s := at(t, "failed")
@@ -160,7 +186,7 @@ func conformance(t *testing.T, at func(t *testing.T, path string) Store) {
 		if s.Put(ctx, "a", strings.NewReader("new"), -1) == nil {
 			t.Error("Put accepted a negative size")
 		}
-		wantNames(t, s, "", "a")
+		wantNames(t, s, "a")
 	})
 	t.Run("invalid names", func(t *testing.T) {
 		s := at(t, "names")
