@@ -169,6 +169,8 @@ func (n *backend) Status() api.NodeStatus {
 	}
 	if err := n.app.journal.Err(); err != nil {
 		st.Care = append(st.Care, "journal: this node does not sign: "+journal.Public(err))
+	} else if err := n.app.journal.WitnessErr(); err != nil && v.Epoch().Number > 0 {
+		st.Care = append(st.Care, "journal: no witness for a recovery: "+err.Error())
 	}
 	if err := n.app.journal.SnapshotErr(); err != nil {
 		st.Care = append(st.Care, "journal: the last snapshot or pruning failed: the node's log has the cause")

@@ -85,7 +85,7 @@ var (
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
 	descStopVote = desc("coffer_stop_votes_awaited", "Proposals in coffer_votes_awaited that would halt payouts or set another emergency flag.")
-	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that is a witness for a recovery. 0 otherwise, also if no journal is configured.")
+	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that a backup names and that would be a witness in a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
 	descOutdated = desc("coffer_backup_outdated", "1 while node.toml has changed since the latest backup.")
 	descFree     = desc("coffer_disk_free_bytes", "Free disk space available to the data directory, in bytes.")
@@ -146,11 +146,6 @@ func awaitedVotes(v *ledger.State, m ledger.MemberID) (all, stops float64) {
 	return all, stops
 }
 
-// journalIsWitness reports whether a recovery could count on this node's journal.
-func (c collector) journalIsWitness() bool {
-	return c.n.settings.Config().BackupTo.Journal != "" && c.n.app.journal.Err() == nil
-}
-
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
@@ -165,9 +160,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descReady, one(len(st.NotReady) == 0))
 	gauge(descPre, float64(st.PreParams))
 	gauge(descBackup, float64(c.n.backups.Missing()))
-	outdated, _ := c.n.backups.Outdated()
+	outdated, unnamed := c.n.backups.Outdated()
 	gauge(descOutdated, one(outdated))
-	gauge(descWitness, one(c.journalIsWitness()))
+	gauge(descWitness, one(c.n.app.journal.WitnessErr() == nil && !unnamed))
 	gauge(descFree, float64(c.n.room.bytes.Load()))
 	if days, known := c.n.room.daysLeft(); known {
 		gauge(descDays, days)

@@ -25,6 +25,9 @@ func CheckStart(ctx context.Context, src Source) error {
 	if named.ID != "" && named.Location == src.Location && !slices.Contains(l.openIDs(), named.ID) && !l.has(closedPrefix+named.ID) {
 		return errMissing
 	}
+	if _, err := d.reaches(ctx, l, l.end()); err != nil { // The node repairs a gap by itself.
+		return err
+	}
 	name := "probe-" + randomID()
 	if err := d.put(ctx, name, d.owner); err != nil {
 		return fmt.Errorf("write a test object: %w", err)

@@ -61,7 +61,7 @@ func inBackground(ctx context.Context, check func() error) (wait func() error) {
 			if len(done) > 0 {
 				return <-done
 			}
-			return errors.New("it is not responding")
+			return fmt.Errorf("the test did not finish within %s", blockerCheckTime)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func newNodeDoctorCmd() *cobra.Command {
 		Long: `Makes every kind of call that the node needs to each chain endpoint and price venue in node.toml,
 and decodes recent blocks. It reports what is wrong and what to do about it, such as too little
 history, a missing method, a low limit, the wrong network or a chain node that lags. It also
-writes, reads and deletes a small test object in the journal, and warns if the node has no journal.
+tests the journal with small objects, measures its latency, and warns if the node has no journal.
 
 It then tests the connection to each other member. A member with a different genesis is a failure.
 An unreachable member is only a warning, because it may not have started yet.
