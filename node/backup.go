@@ -59,11 +59,11 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 		return BackupHeader{}, err
 	}
 	defer ks.Close()
-	file, err := os.ReadFile(filepath.Join(dir, "node.toml"))
+	file, settings, err := keeping.BackupSettings(dir, ks)
 	if err != nil {
-		return BackupHeader{}, fmt.Errorf("read configuration: %w", err)
+		return BackupHeader{}, err
 	}
-	h, out, err := keybackup.Seal(ks, key, g, file, true, to)
+	h, out, err := keybackup.Seal(ks, key, g, settings, true, to)
 	if err != nil {
 		return h, err
 	}

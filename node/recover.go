@@ -65,7 +65,7 @@ func RecoverFrom(ctx context.Context, dir string, passphrase []byte, o RecoveryO
 	if out, err = Recover(ctx, dir, passphrase, o); out.Signed {
 		return out, err
 	}
-	for _, name := range []string{datadir.IdentityFile, "keystore", datadir.GenesisFile, "node.toml", "raft", archiveDir, "log-archive"} {
+	for _, name := range []string{datadir.IdentityFile, "keystore", datadir.GenesisFile, datadir.ListedFile, "node.toml", "raft", archiveDir, "log-archive"} {
 		if !slices.ContainsFunc(before, func(e os.DirEntry) bool { return e.Name() == name }) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 		}

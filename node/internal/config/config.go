@@ -233,10 +233,10 @@ func (c Config) validate(g ledger.Genesis) error {
 	if err := BackupTarget(c.BackupTo).validate(); err != nil {
 		return err
 	}
-	if err := c.validatePolicy(c.listing(g)); err != nil {
+	if err := c.validatePolicy(c.listingForRules(g)); err != nil {
 		return err
 	}
-	return alert.Validate(c.Alerts, c.listing(g))
+	return alert.Validate(c.Alerts, c.listingForRules(g))
 }
 
 // validateApp checks the settings that the node passes to the web app.

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/coffer-network/coffer/node/internal/adapters"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -31,7 +32,29 @@ type listed struct {
 	Assets  []ledger.AssetParam `cbor:"3,keyasint"`
 }
 
-func (c Config) listedFile() string { return filepath.Join(c.Dir, "listed.cbor") }
+func (c Config) listedFile() string { return filepath.Join(c.Dir, datadir.ListedFile) }
+
+// listingUnknown reports whether the node was restored from a backup, and has not learned yet what votes have listed.
+func (c Config) listingUnknown() bool {
+	st, err := os.Stat(c.listedFile())
+	return err == nil && st.Size() == 0
+}
+
+// listingForRules returns the listing against which limits and alerts are checked. While it is unknown, every asset
+// that they name counts as listed. Otherwise a restored node could start only after its operator had deleted them.
+func (c Config) listingForRules(g ledger.Genesis) ledger.Listing {
+	l := c.listing(g)
+	if c.listingUnknown() {
+		l.Assets = slices.Clone(l.Assets)
+		for _, x := range c.Limits {
+			l.Assets = append(l.Assets, ledger.AssetParam{ID: x.Asset})
+		}
+		for _, x := range c.Alerts {
+			l.Assets = append(l.Assets, ledger.AssetParam{ID: x.Asset})
+		}
+	}
+	return l
+}
 
 // listing returns the chains and assets that this node last knew to be listed. If the file is missing, unreadable
 // or from another cluster, it returns those of the genesis, and the log supplies the rest.
@@ -81,6 +104,9 @@ func (n *Live) FollowListed(ctx context.Context, follow func(chain string)) {
 // list applies what votes have listed since its last call. A chain that gained an asset is restarted, as after a
 // reload.
 func (n *Live) list(v *ledger.State) error {
+	if v.Added == nil && isCurrent(v) && n.cfg.listingUnknown() {
+		return os.Remove(n.cfg.listedFile())
+	}
 	if v.Added == nil || len(v.Chains) == len(n.listing.Chains) && len(v.Assets) == len(n.listing.Assets) {
 		return nil // nothing is ever delisted
 	}
@@ -105,6 +131,11 @@ func (n *Live) list(v *ledger.State) error {
 	n.chains, n.listing = next, v.Listing
 	n.begin("venues") // so that the venues learn the new symbols
 	return nil
+}
+
+// isCurrent reports whether the node has caught up with the log.
+func isCurrent(v *ledger.State) bool {
+	return time.Since(time.UnixMilli(int64(v.Millis))) < time.Minute
 }
 
 func assetsOn(l ledger.Listing, chain string) []ledger.AssetParam {

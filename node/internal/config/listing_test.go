@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
@@ -293,5 +294,22 @@ func TestNoVoteForANetworkWhoseKindIsUnconfirmed(t *testing.T) {
 	network, _ := plantest.New(t, plantest.WithRollup).State.Chain(plantest.Rollup)
 	if err := Ready(t.Context(), c, plantest.New(t).State, ledger.Addition{Chain: &network}); err == nil || !strings.Contains(err.Error(), "blocks and fees of the kind op") {
 		t.Error(err)
+	}
+}
+
+func TestRestoredNodeChecksItsLimitsAgainOnceItHasCaughtUp(t *testing.T) {
+	v := plantest.Running(t).State
+	n := &Live{cfg: Config{Dir: t.TempDir(), Limits: []policy.Limit{{Asset: "dai.eth", Single: "5"}}}}
+	if err := os.WriteFile(n.cfg.listedFile(), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, behind := range []time.Duration{time.Hour, 0} {
+		v.Millis = uint64(time.Now().Add(-behind).UnixMilli())
+		if err := n.list(v); err != nil {
+			t.Fatal(err)
+		}
+		if err := n.cfg.validatePolicy(n.cfg.listingForRules(v.Genesis)); (err == nil) != (behind > 0) {
+			t.Errorf("%s behind, a limit on an unlisted asset gives %v", behind, err)
+		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -237,8 +236,8 @@ func (n *Live) Restarting(ctx context.Context, what string, do func(context.Cont
 // newAlerts returns an alert engine for the rules of cfg.
 func (n *Live) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
 	return alert.New(alert.Config{
-		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.users.Member, History: n.users.History, Log: n.users.Member.Log(), Count: n.users.Member.Metrics().Alert,
-		Live: func(v *ledger.State) bool { return time.Since(time.UnixMilli(int64(v.Millis))) < time.Minute },
+		Rules: cfg.Alerts, Listing: cfg.listingForRules(g), Source: n.users.Member, History: n.users.History, Log: n.users.Member.Log(), Count: n.users.Member.Metrics().Alert,
+		Live: isCurrent,
 	})
 }
 

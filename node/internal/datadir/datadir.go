@@ -27,6 +27,9 @@ const (
 	IdentityName = "identity"
 )
 
+// ListedFile records the chains and assets that votes have listed. A restore leaves it empty, which means unknown.
+const ListedFile = "listed.cbor"
+
 // ReadIdentity reads the public member ID of the node in dir.
 func ReadIdentity(dir string) (id ledger.MemberID, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, IdentityFile))

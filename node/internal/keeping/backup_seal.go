@@ -3,8 +3,6 @@ package keeping
 import (
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 
 	"filippo.io/age"
@@ -52,20 +50,20 @@ func (b *Backups) SealTo(recipient, proof string) error {
 
 // seal returns an encrypted backup of the running node, and its record. keybackup.Seal describes the argument all.
 func (b *Backups) seal(all bool, to ...age.Recipient) (covered, []byte, error) {
-	file, err := os.ReadFile(filepath.Join(b.dir, "node.toml"))
+	file, settings, err := BackupSettings(b.dir, b.keys)
 	if err != nil {
-		return covered{}, nil, fmt.Errorf("read configuration: %w", err)
+		return covered{}, nil, err
 	}
 	g, err := datadir.LoadGenesis(b.dir)
 	if err != nil {
 		return covered{}, nil, err
 	}
-	h, out, err := keybackup.Seal(b.keys, b.key, g, file, all, to)
+	h, out, err := keybackup.Seal(b.keys, b.key, g, settings, all, to)
 	return coveredBy(h, file), out, err
 }
 
 // NoteBackup records in a stopped node's keystore that the operator has made a backup by command. settings is the
-// content of node.toml in that backup.
+// content of node.toml at that time.
 func NoteBackup(ks *keystore.Keystore, h keybackup.BackupHeader, settings []byte) error {
 	return noteCovered(ks, coveredByCommand, coveredBy(h, settings))
 }

@@ -1,12 +1,16 @@
 package keeping
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
 )
 
 // setLimit writes a valid node.toml with a local limit.
@@ -47,11 +51,6 @@ func TestAutomaticBackupsFollowTheSettings(t *testing.T) {
 
 	s.Backups.folder.Config = nil // An earlier release wrote the backup, so its settings are unknown.
 	expect(3)
-
-	s.setLimit("2", "[backup_to]", "journal = '/mnt/copy'")
-	expect(3)
-	s.to.Journal = "/mnt/copy" // The operator reloads the settings.
-	expect(4)
 }
 
 func TestManualBackupIsReportedAsOutdated(t *testing.T) {
@@ -78,4 +77,72 @@ func TestManualBackupIsReportedAsOutdated(t *testing.T) {
 	expect(true)
 	backUp()
 	expect(false)
+}
+
+func (s *saver) restoreNewest() (keybackup.BackupHeader, config.Config) {
+	s.t.Helper()
+	all, _ := filepath.Glob(filepath.Join(s.folder, "*"))
+	dir := filepath.Join(s.t.TempDir(), "restored")
+	h, err := keybackup.Restore(all[len(all)-1], keybackup.WithDrawnPassphrase(keybackup.RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), s.by)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	cfg, err := config.Load(dir)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return h, cfg
+}
+
+// The operator copies the journal, names the copy and reloads. The node cannot list the copy, so the keystore still
+// names the old journal, whose open marker the copy has too.
+func TestBackupDoesNotPairTheOpenIDWithACopy(t *testing.T) {
+	s := newSaver(t)
+	s.folder = t.TempDir()
+	s.to = config.BackupTarget{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}, Journal: "/mnt/journal"}
+	open := datadir.Journal{ID: "0123456789abcdef0123456789abcdef", Location: "/mnt/journal"}
+	s.setLimit("1", "[backup_to]", "journal = '/mnt/journal'")
+	if err := datadir.SaveJournal(s.keys, open); err != nil || s.look() != nil {
+		t.Fatal("no first backup", err)
+	}
+	s.setLimit("2", "[backup_to]", "journal = '/mnt/copy'")
+	s.to.Journal = "/mnt/copy"
+	if err := s.look(); err != nil {
+		t.Fatal(err)
+	}
+	if h, cfg := s.restoreNewest(); h.Journal != open.ID || cfg.BackupTo.Journal != open.Location || cfg.Limits[0].Single != "2" {
+		t.Errorf("the newest backup sends a recovery to %s for the journal %s, which the node wrote only at %s", cfg.BackupTo.Journal, h.Journal, open.Location)
+	}
+}
+
+func TestRestoredNodeStartsWithALimitOnAnAssetThatAVoteListed(t *testing.T) {
+	s := newSaver(t)
+	s.folder = t.TempDir()
+	s.to = config.BackupTarget{Folder: s.folder, Recipients: []string{s.by.Recipient().String()}}
+	g := s.d.Genesis
+	s.setLimit("1")
+	if err := s.look(); err != nil {
+		t.Fatal(err)
+	}
+	voted := g.Assets[len(g.Assets)-1]
+	voted.ID = "dai.eth"
+	listed := struct {
+		Cluster ledger.Hash         `cbor:"1,keyasint"`
+		Chains  []ledger.ChainParam `cbor:"2,keyasint"`
+		Assets  []ledger.AssetParam `cbor:"3,keyasint"`
+	}{g.Hash(), g.Chains, append(g.Assets[:len(g.Assets):len(g.Assets)], voted)}
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := errors.Join(os.WriteFile(filepath.Join(s.dir, datadir.ListedFile), ledger.Marshal(listed), 0o600),
+		os.WriteFile(secret, []byte(strings.Repeat("s", 32)), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s.setLimit("1", "[[limit]]", "asset = 'dai.eth'", "single = '5'",
+		"[[alerts]]", "kind = 'price-below'", "asset = 'dai.eth'", "threshold = '0.9'", "url = 'http://127.0.0.1:1'", "secret_file = '"+secret+"'")
+	if err := s.look(); err != nil {
+		t.Fatal(err)
+	}
+	s.newest(2) // The running node finds the settings valid.
+	if _, cfg := s.restoreNewest(); cfg.Validate(g) != nil {
+		t.Errorf("the restored node does not start: %v", cfg.Validate(g))
+	}
 }

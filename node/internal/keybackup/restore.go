@@ -91,6 +91,9 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	if err := atomicfile.Write(filepath.Join(o.Dir, "node.toml"), settings); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
+	if err := atomicfile.Write(filepath.Join(o.Dir, datadir.ListedFile), nil); err != nil {
+		return h, fmt.Errorf("restore: %w", err)
+	}
 	// Last: a directory without it is no node, so a restore cut short is not
 	// started by mistake.
 	return h, atomicfile.Write(filepath.Join(o.Dir, datadir.IdentityFile), []byte(h.Node.String()+"\n"))
@@ -111,7 +114,7 @@ func withListen(settings []byte, listen string) ([]byte, error) {
 // mistake for its own state.
 var nodeFiles = []string{
 	datadir.IdentityFile, datadir.GenesisFile, "node.toml", "keystore", "raft", "raft.*", "history", "archive", "log-archive",
-	"listed.cbor", "cursor-*", "block-index-*", "unlisted-tokens.json", "operator-token",
+	datadir.ListedFile, "cursor-*", "block-index-*", "unlisted-tokens.json", "operator-token",
 }
 
 // checkNoNode fails if dir contains a node's files. Other files, such as lost+found, are allowed.
