@@ -184,6 +184,9 @@ func (d destination) delete(ctx context.Context, name string) error {
 // reported quickly.
 func (d destination) checkOwner(ctx context.Context) (owned bool, err error) {
 	owner, err := d.get(ctx, ownerName, maxOwnerBytes, 0, 0)
+	if err == nil && !bytes.Equal(owner, d.owner) { // The download may have broken off without an error.
+		owner, err = d.get(ctx, ownerName, maxOwnerBytes, 0, 0)
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil

@@ -25,7 +25,7 @@ func TestBrokenDownloadIsRepeated(t *testing.T) {
 	for _, end := range []error{io.ErrUnexpectedEOF, io.EOF} {
 		var broken sync.Map
 		m.onDownload = func(_ context.Context, name string, content []byte) io.Reader {
-			if _, again := broken.LoadOrStore(name, true); again || name == ownerName && errors.Is(end, io.EOF) {
+			if _, again := broken.LoadOrStore(name, true); again {
 				return nil
 			}
 			return io.MultiReader(bytes.NewReader(content[:len(content)/2]), iotest.ErrReader(end))

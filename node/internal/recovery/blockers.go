@@ -24,19 +24,27 @@ func (n *StoppedNode) refreshBlockers(ctx context.Context) (blockers []string) {
 	defer cancel()
 	folder := n.cfg.BackupFolder
 	folderErr := inBackground(ctx, func() error { return checkWritable(folder) })
-	journalErr := inBackground(ctx, func() error {
-		if n.cfg.Journal == "" {
-			return nil
+	journalErr := inBackground(ctx, func() error { return journal.CheckStart(ctx, n.journalSource()) })
+	closureErr := inBackground(ctx, func() error {
+		if _, restored, err := n.Keys.Restored(); err != nil || restored || folder != "" { // No backup by hand is needed.
+			return err
 		}
-		return journal.CheckStart(ctx, n.journalSource())
+		return journal.CheckClosure(ctx, n.journalSource())
 	})
+	if err := n.cfg.SettingsErr; err != nil {
+		blockers = append(blockers, fmt.Sprintf("This node would not start (%s). Correct node.toml, or put back the files that it names.", printable(err.Error())))
+	}
 	if err := folderErr(); err != nil {
 		blockers = append(blockers, fmt.Sprintf("This node cannot write a backup to %s (%s). "+
 			"Create that directory for the node's user, or change folder under [backup_to] in node.toml.", folder, printable(err.Error())))
 	}
 	if err := journalErr(); err != nil {
 		blockers = append(blockers, fmt.Sprintf("This node cannot write its journal (%s). If the journal still exists, make it reachable. "+
-			"If it is lost, set journal under [backup_to] in node.toml to another, empty location, or remove that line.", printable(err.Error())))
+			"If it is lost, set journal under [backup_to] in node.toml to another, empty location, or remove that line. "+
+			"If the node's status then asks for a backup, make one.", printable(err.Error())))
+	}
+	if closureErr() != nil {
+		blockers = append(blockers, "This node cannot reach its previous journal to mark it closed. Once the node runs, record that with `coffer node backup`.")
 	}
 	return blockers
 }

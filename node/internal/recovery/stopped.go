@@ -24,6 +24,7 @@ type Config struct {
 	NewLedger   func() (Ledger, error) // returns one at genesis
 
 	Journal, JournalCredentials string
+	SettingsErr                 error // why the node would not start with its node.toml
 	BackupFolder                string
 
 	// Only Complete uses the remaining fields.
