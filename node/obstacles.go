@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -51,9 +50,8 @@ func (n *backend) obstacles() (all []client.Obstacle) {
 		add(signers.Backup, "", "no key refresh or committee change can finish")
 	}
 	if v.Epoch().Number > 0 { // The node reads no chain before the cluster has keys.
-		reads := n.observer.Status()
 		for _, c := range v.Chains {
-			add(signers.Chain, c.Name, cmp.Or(reads[c.Name].Failing, n.observer.Blind(c.Name)))
+			add(signers.Chain, c.Name, n.observer.Blind(c.Name))
 		}
 	}
 	for _, r := range n.sessions.Refused() {

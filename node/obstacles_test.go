@@ -1,16 +1,24 @@
 package node
 
 import (
+	"context"
+	"log/slog"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/signers"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 func TestWhyLedgerTimeDiffers(t *testing.T) {
@@ -49,5 +57,47 @@ func TestSignerGauges(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// oneHistoryFails is current, but cannot read the history of one deposit address, as Solana's adapter reports it.
+type oneHistoryFails struct{ chains.Chain }
+
+func (oneHistoryFails) Watch(context.Context, chains.View, chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	return chains.Observations{Polling: &chains.Polling{Unreachable: true}}, chains.Cursor("x"), nil
+}
+
+type noScales struct{}
+
+func (noScales) Weigh(context.Context, *ledger.State, string, chains.Chain, chains.View, chains.Observations, chains.Cursor) bool {
+	return true
+}
+
+func TestChainIsAnObstacleOnlyIfTheSignerRefuses(t *testing.T) {
+	c := plantest.Running(t)
+	n, err := Open(testConfig(datadirtest.Dir(t, c.Keys[0], testPassphrase)), c.State.Genesis, []byte(testPassphrase), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	defer func() { noError(t, n.Close()) }()
+	n.app.mu.Lock()
+	n.app.view = c.State.Frozen()
+	n.app.mu.Unlock()
+	m := workertest.New(c, 0)
+	m.Consensus = workertest.Vouching(func() bool { return true })
+	m.Chains[ledger.Ethereum] = oneHistoryFails{m.Chains[ledger.Ethereum]}
+	n.observer = observing.NewObserver(m, t.TempDir(), noScales{})
+	ctx, stop := context.WithCancel(t.Context())
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer stop()
+	following.Go(func() { n.observer.Follow(ctx, ledger.Ethereum) })
+	workertest.Await(t, "a view that the signer accepts", func() bool { return n.observer.Blind(ledger.Ethereum) == "" })
+	var unread []string
+	for _, o := range n.obstacles() {
+		if o.Cause == signers.Chain {
+			unread = append(unread, o.Chain)
+		}
+	}
+	if len(unread) != 1 || unread[0] != ledger.Bitcoin {
+		t.Errorf("the node reports obstacles on %v, but only Bitcoin is unread", unread)
 	}
 }

@@ -105,9 +105,9 @@ func (n *signerNet) configure(i int, change func(*node.Config)) {
 }
 
 // askPayout requests a payout, and returns its number once it is planned.
-func (n *signerNet) askPayout() uint64 {
+func (n *signerNet) askPayout(pool, to string) uint64 {
 	n.t.Helper()
-	id := uint64(n.cli(3, "withdraw", "0.01", "btc", "--to", someBitcoinAddress(n.t), "--yes")["outflow"].(float64))
+	id := uint64(n.cli(3, "withdraw", "0.01", pool, "--to", to, "--yes")["outflow"].(float64))
 	n.until("a planned payout", func() bool {
 		o, err := n.at[3].Outflow(n.ctx, id)
 		return err == nil && o.State != "QUEUED"
@@ -141,7 +141,7 @@ func (n *signerNet) withoutJournals() {
 	n.must(os.Rename(n.journal(0), away(0)))
 	n.allReport(0, "node-1 journal")
 	n.must(os.Rename(n.journal(1), away(1)))
-	id := n.askPayout()
+	id := n.askPayout("btc", someBitcoinAddress(n.t))
 	n.allReport(-1, "node-1 journal", "node-2 journal")
 	n.prints("status", "payouts stalled signing needs 1 more member", "cannot sign its journal is failing")
 	n.prints(fmt.Sprint("outflow --why ", id), "too few members can sign", "(node-1): its journal is failing", "(node-2): its journal is failing")
@@ -186,15 +186,28 @@ func (n *signerNet) withWrongClock() {
 	}
 }
 
+// withLimits has two members refuse a payout on Bitcoin, which delays no other, and one on Ethereum, which does.
 func (n *signerNet) withLimits() {
-	for _, i := range []int{1, 2} {
-		n.configure(i, func(c *node.Config) { c.Limits = []node.Limit{{Asset: "btc", Single: "1000"}} })
+	address := n.cli(3, "deposit-address", "eth")["address"].(string)
+	n.cli(0, "testnet", "faucet", "ETH", address, "1", "--dir", n.dir)
+	id := n.cli(3, "account")["id"].(string)
+	n.until("the deposit of ether", func() bool {
+		a, err := n.at[3].Account(n.ctx, id)
+		return err == nil && len(a.Health.Positions) == 2
+	})
+	for _, c := range []struct {
+		pool, to string
+		spare    int
+	}{{"btc", someBitcoinAddress(n.t), 1}, {"eth", newPayee().Hex(), -1}} {
+		for _, i := range []int{1, 2} {
+			n.configure(i, func(cfg *node.Config) { cfg.Limits = []node.Limit{{Asset: c.pool, Single: "1000"}} })
+		}
+		payout := n.askPayout(c.pool, c.to)
+		n.allReport(c.spare, "node-2 limit "+c.pool, "node-3 limit "+c.pool)
+		n.prints(fmt.Sprint("outflow --why ", payout), "refuses to sign (node-3): local limit")
+		// The other limit stays. It is no obstacle once three members have signed.
+		n.resumes(payout, func() { n.configure(1, func(cfg *node.Config) { cfg.Limits = nil }) })
 	}
-	id := n.askPayout()
-	n.allReport(-1, "node-2 limit btc", "node-3 limit btc")
-	n.prints(fmt.Sprint("outflow --why ", id), "too few members can sign", "(node-3): it refuses a pending payout")
-	// The other limit stays. It is no obstacle once three members have signed.
-	n.resumes(id, func() { n.configure(1, func(c *node.Config) { c.Limits = nil }) })
 }
 
 // afterFlawedRecovery loses two disks, the journal of one of them, and a third member's backup directory.

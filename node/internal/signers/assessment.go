@@ -56,7 +56,11 @@ func Obstacle(cause, chain string) client.Obstacle {
 }
 
 // Prevents reports whether an obstacle keeps a member from signing on a chain, or on all chains if chain is empty.
+// A refused payout holds up later ones only on an EVM network, where they need the next nonce.
 func Prevents(o client.Obstacle, chain string) bool {
+	if o.Cause == Limit && !ledger.IsEVM(o.Chain) {
+		return false
+	}
 	return causes[o.Cause].effect >= noSigning && (o.Chain == "" || o.Chain == chain)
 }
 

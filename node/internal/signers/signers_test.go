@@ -31,8 +31,9 @@ func TestSpareSignersOfEachChain(t *testing.T) {
 		{Obstacle(Clock, ""), Obstacle(Shares, ""), -1, -1},
 		{Obstacle(Ledger, ""), Obstacle(Custody, ""), -1, -1},
 		{Obstacle(Chain, "eth"), Obstacle(Chain, "eth"), 1, -1},
-		{Obstacle(Chain, "eth"), Obstacle(Limit, "btc"), 0, 0},
-		{Obstacle(Journal, ""), Obstacle(Limit, "btc"), -1, 0},
+		{Obstacle(Chain, "btc"), Obstacle(Limit, "eth"), 0, 0},
+		{Obstacle(Journal, ""), Obstacle(Limit, "eth"), 0, -1},
+		{Obstacle(Limit, "btc"), Obstacle(Limit, "btc"), 1, 1},
 		{Obstacle(Backup, ""), Obstacle(Backup, ""), 1, 1},
 	} {
 		a := Assess(v, nil, map[ledger.MemberID][]client.Obstacle{m[0]: {c.first}, m[1]: {c.second}})

@@ -88,8 +88,8 @@ func (w *Sessions) DelayedSince() *time.Time {
 	return new(w.setbacks.delayedSince.UTC())
 }
 
-// checked records the result of this node's checks of a batch. A failed solvency check is left out, because it is no
-// fault of this member.
+// checked records the result of this node's checks of a batch. The other failures are either reported elsewhere, or
+// are no fault of this member.
 func (s *setbacks) checked(b ledger.Batch, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,9 +100,9 @@ func (s *setbacks) checked(b ledger.Batch, err error) {
 	switch {
 	case errors.Is(err, errPolicy):
 		s.refused[b.ID] = client.Obstacle{Cause: signers.Limit, Chain: b.Chain, Text: fmt.Sprintf("batch %d: %v", b.ID, err)}
-	case failed && r.check != checkSolvency && r.check != checkTimely: // The error may name an endpoint, so it stays in the log.
-		s.refused[b.ID] = client.Obstacle{Cause: signers.Chain, Chain: b.Chain, Text: fmt.Sprintf("batch %d fails the %s check", b.ID, r.check)}
-	case err == nil:
+	case failed && r.check == checkFence: // The error may name an endpoint, so it stays in the log.
+		s.refused[b.ID] = client.Obstacle{Cause: signers.Chain, Chain: b.Chain, Text: fmt.Sprintf("batch %d fails the fence check", b.ID)}
+	default:
 		delete(s.refused, b.ID)
 	}
 }
