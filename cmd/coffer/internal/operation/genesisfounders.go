@@ -36,7 +36,7 @@ func printGenesisModel(cmd *cobra.Command, model modelValues, codes []string, di
 			fmt.Fprintf(cmd.ErrOrStderr(), "Replace this placeholder: %s\n", line)
 		}
 	}
-	printWarnings(cmd.ErrOrStderr(), ledger.Genesis{Epoch: ledger.Epoch{Members: model.members}})
+	printWarnings(cmd.ErrOrStderr(), ledger.Genesis{Epoch: ledger.Epoch{Members: model.members, F: mostByzantine(len(model.members))}})
 	if model.guardians == nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), noGuardiansWarning)
 	}
@@ -46,7 +46,7 @@ func printGenesisModel(cmd *cobra.Command, model modelValues, codes []string, di
 
 // readFounders returns the first members of a cluster. A member without a name is named after its position.
 func readFounders(codes []string) ([]ledger.Member, error) {
-	members, err := parseMemberCodes(codes...)
+	members, err := parseCodeArguments(codes)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +87,9 @@ func readStarts(cmd *cobra.Command, model modelValues, dir string) (map[string]u
 	}
 	return cfg.Heights(cmd.Context(), g.Listing())
 }
+
+// mostByzantine returns how many Byzantine members a committee of n can tolerate.
+func mostByzantine(n int) int { return (n - 1) / 3 }
 
 // recommendedThreshold returns the quorum of n members of which f may be Byzantine. It is the highest signing
 // threshold that costs no availability, because a payout needs that many approvals anyway.

@@ -78,7 +78,7 @@ func (v modelValues) write(out io.Writer) error {
 		}
 	}
 	size := cmp.Or(len(v.members), 4)
-	byzantine := (size - 1) / 3
+	byzantine := mostByzantine(size)
 	// Hoodi has no well-known test USDT, so a genesis that must work without edits omits that asset.
 	usdt := v.members == nil || !slices.Contains(names, "hoodi")
 	model := v.newTemplate()

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -37,6 +38,7 @@ func TestMemberCodesAsPasted(t *testing.T) {
 		"code 1: characters are missing":      a[:70] + " " + b,
 		"code 2: characters are missing":      "Dan: " + b + "\nEve: coffer1ab",
 		"code 3: the checksum":                "Hello " + a + " and " + b + " and " + a[:70] + strings.Repeat(" regards", 20),
+		"member code 2: ":                     b + " or " + a[:20] + "..." + a[len(a)-10:],
 		"code 2: it is damaged":               b + " then " + a[1:],
 		"code 1: it is damaged":               a[70:] + "\n" + b,
 		"a member ID without its member code": b + " " + eve.ID.String(),
@@ -91,9 +93,24 @@ func TestDamagedMemberCodeIsNeverSkipped(t *testing.T) {
 	}
 }
 
+func TestEachArgumentNeedsACode(t *testing.T) {
+	a, b := encodeMemberCode(eve), encodeMemberCode(ledger.Member{ID: ledger.MemberID{4}, Operator: "Dan"})
+	if got, err := parseCodeArguments([]string{a[:3], a[3:70], ">", a[70:], "Ours is " + b + ". Dan"}); err != nil || len(got) != 2 {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for _, arg := range []string{"Our code is attached.", "fay.txt", "CODE5", "", "\n"} {
+		for i := range 3 {
+			_, err := parseCodeArguments(slices.Insert([]string{a, b}, i, arg))
+			if err == nil || !strings.Contains(err.Error(), fmt.Sprint("argument ", i+1, " contains no member code")) {
+				t.Errorf("%q at %d: %v", arg, i, err)
+			}
+		}
+	}
+}
+
 func TestFounderIsListedOnce(t *testing.T) {
 	a, b := encodeMemberCode(eve), encodeMemberCode(ledger.Member{ID: ledger.MemberID{4}, Operator: "Dan"})
-	if _, err := readFounders([]string{a, b, "again:", a}); err == nil || !strings.Contains(err.Error(), "codes 1 and 3 describe the same") {
+	if _, err := readFounders([]string{a, b, "again: " + a}); err == nil || !strings.Contains(err.Error(), "codes 1 and 3 describe the same") {
 		t.Errorf("got %v", err)
 	}
 }

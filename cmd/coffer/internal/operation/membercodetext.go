@@ -14,11 +14,40 @@ import (
 // parseMemberCodes finds one or more codes in the text that people paste, such as an email or a command's output. It
 // ignores case, spaces, line breaks, punctuation and the words around the codes, but reports whatever looks like a
 // damaged code. Errors never repeat the text, which could be a secret.
-func parseMemberCodes(words ...string) (members []ledger.Member, err error) {
+func parseMemberCodes(words ...string) ([]ledger.Member, error) {
+	members, _, err := findMemberCodes(words)
+	return members, err
+}
+
+// parseCodeArguments is parseMemberCodes for arguments that must each contain a code or a part of one. An argument
+// without a code cannot be told from a member whose code is missing, so it is an error.
+func parseCodeArguments(args []string) ([]ledger.Member, error) {
+	members, spans, err := findMemberCodes(args)
+	if err != nil {
+		return nil, err
+	}
+	start := 0
+	for i, arg := range args {
+		end := start + len(arg)
+		letters, _ := lettersOf(arg)
+		isPunctuation := letters == "" && strings.TrimSpace(arg) != ""
+		if !isPunctuation && !slices.ContainsFunc(spans, func(s byteRange) bool { return s.start < end && start < s.end }) {
+			return nil, fmt.Errorf(`argument %d contains no member code, so a member may be missing: pass only codes, or put each text that contains one in quotes, as in "$(cat email.txt)"`, i+1)
+		}
+		start = end + len(" ")
+	}
+	return members, nil
+}
+
+// byteRange is a range of bytes in a text.
+type byteRange struct{ start, end int }
+
+// findMemberCodes also returns where each code is in the words, joined by spaces.
+func findMemberCodes(words []string) (members []ledger.Member, spans []byteRange, err error) {
 	text := strings.Join(words, " ")
 	letters, offsets := lettersOf(text)
-	fail := func(err error) ([]ledger.Member, error) {
-		return nil, fmt.Errorf("member code %d: %w", len(members)+1, err)
+	fail := func(err error) ([]ledger.Member, []byteRange, error) {
+		return nil, nil, fmt.Errorf("member code %d: %w", len(members)+1, err)
 	}
 	parts := strings.Split(letters, codePrefix)
 	next, read := len(parts[0]), 0 // offsets in letters and in text
@@ -35,20 +64,22 @@ func parseMemberCodes(words ...string) (members []ledger.Member, err error) {
 		if err != nil {
 			return fail(err)
 		}
-		members, read = append(members, m), offsets[start+len(codePrefix)+chars]
+		end := start + len(codePrefix) + chars
+		members, read = append(members, m), offsets[end]
+		spans = append(spans, byteRange{offsets[start], offsets[end-1] + 1})
 	}
 	switch {
 	case hasCodeRemains(text[read:]):
 		return fail(errCodeRemains)
 	case members == nil:
-		return nil, fmt.Errorf(`expected a member code, which begins with %s: "coffer node code" prints it on the member's machine`, codePrefix)
+		return nil, nil, fmt.Errorf(`expected a member code, which begins with %s: "coffer node code" prints it on the member's machine`, codePrefix)
 	}
 	for _, match := range labeledID.FindAllStringSubmatch(text, -1) {
 		if match[1] == "" && !slices.ContainsFunc(members, func(m ledger.Member) bool { return strings.EqualFold(m.ID.String(), match[2]) }) {
-			return nil, errors.New(`the text has 64 hex digits that may be a member ID without its member code: pass the code that "coffer node code" prints on that machine, or remove the digits`)
+			return nil, nil, errors.New(`the text has 64 hex digits that may be a member ID without its member code: pass the code that "coffer node code" prints on that machine, or remove the digits`)
 		}
 	}
-	return members, nil
+	return members, spans, nil
 }
 
 var errCodeRemains = fmt.Errorf("it is damaged, or does not begin with %s: copy the whole code again", codePrefix)
@@ -69,7 +100,8 @@ func lettersOf(text string) (letters string, offsets []int) {
 }
 
 var (
-	codeWord = regexp.MustCompile(`^(?i)` + codePrefix + `[a-z0-9]*\.*($|[^a-z0-9./@_-])`)
+	// codeWord matches a word that begins with the prefix, including one that an ellipsis has shortened.
+	codeWord = regexp.MustCompile(`^(?i)` + codePrefix + `[a-z0-9]*(\.\.|\.?($|[^a-z0-9./@_-]))`)
 
 	// codeRun matches more characters of a code's alphabet than a word has. Base64, as in the signature of an email,
 	// does not match because it mixes cases.
