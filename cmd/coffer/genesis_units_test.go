@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
@@ -89,6 +90,50 @@ func TestMistakenUnitsCauseAWarning(t *testing.T) {
 		if !strings.Contains(warnings, line+" means "+tc.meaning) || strings.Contains(warnings, "NO VOTE CAN CORRECT") != tc.permanent {
 			t.Errorf("%s: %s", line, warnings)
 		}
+	}
+}
+
+// withSetting returns a genesis in which line replaces the last line of a key.
+func withSetting(t *testing.T, key, line string) string {
+	t.Helper()
+	model := modelFor(t, "bitcoin,ethereum,solana")
+	at := regexp.MustCompile(`(?m)^`+key+` = .*$`).FindAllStringIndex(model, -1)
+	last := at[len(at)-1]
+	return model[:last[0]] + line + model[last[1]:]
+}
+
+// A missing line is read as 0, which for these settings does not mean off or the default.
+func TestMissingPermanentSettingCausesAWarning(t *testing.T) {
+	for _, key := range []string{"LoanWindowSeconds", "PayoutDelaySeconds", "LoanSlippageBps"} {
+		if _, warnings := checkGenesisText(t, withSetting(t, key, "")); !strings.Contains(warnings, key+" = 0") {
+			t.Errorf("a genesis without %s causes no warning", key)
+		}
+	}
+}
+
+func TestErrorForABonusShowsValuesThatCanBeTyped(t *testing.T) {
+	_, err := made(t, withSetting(t, "Bonus", "Bonus = 500"))
+	values := regexp.MustCompile(`such as (\S+), .* such as (\S+)$`).FindStringSubmatch(fmt.Sprint(err))
+	if values == nil {
+		t.Fatalf("got %v", err)
+	}
+	for _, value := range values[1:] {
+		if _, err := made(t, withSetting(t, "Bonus", "Bonus = "+value)); err != nil {
+			t.Errorf("%s is refused: %v", value, err)
+		}
+	}
+}
+
+// On Solana, MinTip is a rent and MaxRate a price per compute unit, so neither limits the other.
+func TestSolanaRentMayExceedMaxRate(t *testing.T) {
+	g, err := made(t, modelFor(t, "bitcoin,ethereum,solana"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sol := &g.Chains[len(g.Chains)-1]
+	sol.MinTip, sol.MaxRate = 890_880, 500_000
+	if _, err := made(t, genesisText(t, g)); err != nil {
+		t.Error(err)
 	}
 }
 

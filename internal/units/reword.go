@@ -11,6 +11,9 @@ var (
 	// statedValue matches a value or a bound in one of the ledger's messages, with the word that follows it.
 	statedValue = regexp.MustCompile(`\b(is|are|of|already|between|and|least|most) ([0-9]+)(?: (?:bps|ms|s|sats)\b)?($|[,:] | [a-z]+)`)
 
+	// bonusBounds matches bounds that include the repaid amount, which a typed percentage does not.
+	bonusBounds = regexp.MustCompile(`is [0-9]+ bps including the repaid amount, but must be between [0-9]+ and [0-9]+`)
+
 	ledgerUnit     = regexp.MustCompile(`[0-9] (bps|ms|s)\b`)
 	chainName      = regexp.MustCompile(`\bchain ([a-z0-9-]+)`)
 	parameterNames = regexp.MustCompile(`\b[A-Z]\w+|\w+ of chain`)
@@ -23,6 +26,7 @@ var (
 func Reword(message string, l ledger.Listing) string {
 	lines := strings.Split(message, "\n")
 	for i, line := range lines {
+		line = bonusBounds.ReplaceAllString(line, "must be a percentage below 100%, such as '5%', or basis points that include the repaid amount, such as 10500")
 		u := unitOfMessage(line, l)
 		var out strings.Builder
 		for u.format != nil {

@@ -53,8 +53,8 @@ var table = map[string]definition{
 	// Lending.
 	"FirstDipSeconds": seconds(0, 0), "RepayGraceSec": seconds(0, 0), "OutageGraceSeconds": seconds(5*minute, 0),
 	"TargetHF": always(healthFactor), "FreezeDeficitBps": ratio(10, 0), "LiquidatorSec": seconds(10*minute, 0),
-	"InsuranceBps": ratio(101, 0), "PayoutDelaySeconds": seconds(hour, 30*day),
-	"LoanWindowSeconds": seconds(hour, 30*day), "LoanSlippageBps": ratio(50, 5_000),
+	"InsuranceBps": ratio(101, 0), "PayoutDelaySeconds": needed(seconds(hour, 30*day)),
+	"LoanWindowSeconds": needed(seconds(hour, 30*day)), "LoanSlippageBps": needed(ratio(50, 5_000)),
 
 	// Payouts.
 	"AttemptMillis": millis(5_000), "PresenceMillis": millis(1_000), "FeeMaxAgeMillis": millis(10_000),
@@ -108,6 +108,15 @@ func large(define definition) definition {
 	return func(owner string, l ledger.Listing) Unit {
 		u := define(owner, l)
 		return u.usually(u.dust, 0)
+	}
+}
+
+// needed marks a setting for which the ledger takes 0 literally, although it is probably a missing line.
+func needed(define definition) definition {
+	return func(owner string, l ledger.Listing) Unit {
+		u := define(owner, l)
+		u.needed = true
+		return u
 	}
 }
 

@@ -32,6 +32,7 @@ type Unit struct {
 
 	least, most uint64 // the range of usual values; a most of 0 means no limit
 	dust        uint64 // for a coin, the base units below which an amount is worth next to nothing
+	needed      bool   // The ledger accepts 0, but it does not turn the setting off.
 }
 
 // IsBare reports whether text is a number in the ledger's spelling, which has only digits and no leading zero.
@@ -71,11 +72,11 @@ func (u Unit) Parse(text string) (string, error) {
 }
 
 // Unusual returns "low" or "high" if a value of the ledger was probably meant in another unit, and otherwise "".
-// It accepts 0, which turns a setting off.
+// It accepts 0 where that turns a setting off or selects its default.
 func (u Unit) Unusual(value string) string {
 	switch n, err := strconv.ParseUint(value, 10, 64); {
-	case err != nil || n == 0:
-	case n < u.least:
+	case err != nil || n == 0 && !u.needed:
+	case n == 0 || n < u.least:
 		return "low"
 	case u.most > 0 && n > u.most:
 		return "high"

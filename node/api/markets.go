@@ -20,6 +20,10 @@ func (s *server) markets(api huma.API) {
 	route(s, api, "get-pools", "/v1/pools", "List all pools with their rates, liquidity, caps, prices and fee quotes", s.pools)
 	route(s, api, "get-pool", "/v1/pools/{id}", "Get a pool", s.pool)
 	route(s, api, "get-pool-history", "/v1/pools/{id}/history", "Get the history of a pool's rates, indexes and price, as recorded by this node", s.poolHistory)
+	s.assetRoute(api)
+}
+
+func (s *server) assetRoute(api huma.API) {
 	route(s, api, "get-assets", "/v1/assets", "List all assets", s.assets)
 }
 

@@ -45,11 +45,27 @@ func (v view) readValues(changes []ledger.Change) (err error) {
 		if c.Pool != "" && !v.lists(c.Pool) {
 			continue // The ledger reports the unknown name.
 		}
+		if owner := parameterOwner(c.Name); c.Pool == "" && owner != "" {
+			return fmt.Errorf("%s is a parameter of a %s, so it needs the %[2]s's name: pass --%[2]s, or set the field pool in the API", c.Name, owner)
+		}
 		if changes[i].Value, err = v.unitOf(c).Read(c.Value); err != nil {
 			return fmt.Errorf("%s: %w", c.Name, err)
 		}
 	}
 	return nil
+}
+
+// parameterOwner returns "pool" or "chain" if a parameter belongs to one, and otherwise "".
+func parameterOwner(name string) string {
+	for _, p := range new(ledger.PoolParam).Settings() {
+		if p.Name == name {
+			return "pool"
+		}
+	}
+	if (ledger.Change{Pool: ledger.Ethereum, Name: name}).OfChain() {
+		return "chain"
+	}
+	return ""
 }
 
 // whyNot is the ledger's explanation of an invalid proposal, in the units that people type.

@@ -340,6 +340,7 @@ func NewControl(b Controller, cfg Config) http.Handler {
 	s.votes(api)
 	s.treasury(api)   // "coffer vote treasury" needs the decimals of a pool.
 	s.chainRoute(api) // "coffer vote asset" needs the ID of a chain.
+	s.assetRoute(api) // "coffer vote param" needs the unit of an amount.
 	c := control{s, b, new(sync.Mutex)}
 	post := func(id, path, summary string) huma.Operation {
 		return huma.Operation{

@@ -91,7 +91,7 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 	public = public || isUnknown(c)
 	_, hasNative := listing.Native(c.Name)
 	hasAssets := slices.ContainsFunc(listing.Assets, func(a ledger.AssetParam) bool { return a.Chain == c.Name })
-	rate, tip := units.Of("MaxRate", c.Name, listing), units.Of("MinTip", c.Name, listing)
+	rate := units.Of("MaxRate", c.Name, listing)
 	switch least := leastMaxRate[address.FamilyOf(c.Name).Name]; {
 	case c.Name == ledger.Solana && !solanaID.MatchString(c.CAIP2):
 		return errors.New("CAIP2 must be solana: followed by the first 32 characters of the network's genesis hash")
@@ -99,8 +99,8 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 		return fmt.Errorf("RootKey must be a public key in DER, which has %d hex digits", 2*icpRootKeyBytes)
 	case c.Name == ledger.ICP && public != (c.CAIP2 == icpMainnet || c.CAIP2 == address.NamespaceICP+":"+icpMainKeyHash):
 		return fmt.Errorf("the main network has CAIP2 = '%s' and needs no RootKey, and any other network needs its own CAIP2 and RootKey", icpMainnet)
-	case c.MinTip > c.MaxRate:
-		return fmt.Errorf("MinTip is %s, but must not exceed MaxRate, which is %s", tip.ShowUint(c.MinTip), rate.ShowUint(c.MaxRate))
+	case c.Name != ledger.Solana && c.MinTip > c.MaxRate: // On Solana, MinTip is a rent, which checkSolanaRent covers.
+		return fmt.Errorf("MinTip is %s, but must not exceed MaxRate, which is %s", rate.ShowUint(c.MinTip), rate.ShowUint(c.MaxRate))
 	case ledger.IsEVM(c.Name) && 2*c.MinRate+c.MinTip > c.MaxRate:
 		return fmt.Errorf("twice MinRate plus MinTip is %s, which exceeds MaxRate, so no payout could ever be planned", rate.ShowUint(2*c.MinRate+c.MinTip))
 	case public && c.MaxRate < least:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/genesischeck"
@@ -26,7 +27,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 		"escrow_guardians=" + keys[2] + ", 0x" + strings.ToUpper(keys[0]) + "\n" + keys[1]: strings.Join(keys, ","),
 	} {
 		name, value, _ := strings.Cut(input, "=")
-		if got, err := proposedValue(io.Discard, name, value); err != nil || got != want {
+		if got, err := proposedValue(io.Discard, units.Of(name, "", ledger.Listing{}), name, value); err != nil || got != want {
 			t.Errorf("%s: %q, %v; want %q", input, got, err, want)
 		}
 	}
@@ -37,7 +38,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 		"escrow_guardians=abc": "key 1 is invalid", "escrow_guardians=" + keys[0] + "," + keys[0]: "key 2 is listed twice",
 	} {
 		name, value, _ := strings.Cut(input, "=")
-		if got, err := proposedValue(io.Discard, name, value); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := proposedValue(io.Discard, units.Of(name, "", ledger.Listing{}), name, value); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %q, %v; want an error with %q", input, got, err, want)
 		}
 	}

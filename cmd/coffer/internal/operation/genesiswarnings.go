@@ -18,8 +18,12 @@ func printWarnings(out io.Writer, g ledger.Genesis) {
 			fmt.Fprintf(out, "Warning: %s.\n", w)
 		}
 	}
+	if e := g.Epoch; len(e.Members) > 0 && e.F == 0 {
+		fmt.Fprintf(out, "Warning: this committee of %d tolerates no faulty member (F = 0). Tolerating one requires at least four members and F = 1.\n", len(e.Members))
+	}
+	hasParams := g.Params.RoundSeconds != 0 // A list of founders and the entries of a vote have none.
 	for _, s := range units.Settings(g) {
-		if s.Unit.Unusual(s.Value) == "" {
+		if s.Unit.Unusual(s.Value) == "" || s.Owner == "" && !hasParams {
 			continue
 		}
 		setting := s.Name + " = " + s.Value
@@ -36,6 +40,9 @@ func printWarnings(out io.Writer, g ledger.Genesis) {
 
 // unusualValue explains what a value means that was probably meant in another unit.
 func unusualValue(setting, value string, u units.Unit) string {
+	if value == "0" {
+		return setting + ", which is also the value of a missing line, neither turns the setting off nor selects a default."
+	}
 	text := fmt.Sprintf("%s means %s, which is unusually %s.", setting, u.Show(value), u.Unusual(value))
 	if u.Unusual(value) == "high" {
 		return text + " Check its unit."

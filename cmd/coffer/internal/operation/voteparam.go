@@ -71,7 +71,7 @@ all.
 		Example: "  coffer vote param ltv=74% lt=79% --pool btc --dry-run --dir ./n1\n  coffer vote param cap_day='5 BTC' --pool btc --text 'limit the damage of a theft' --dir ./n1\n  coffer vote param max_rate='1000 gwei' --chain eth --text 'gas is expensive' --dir ./n1",
 		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
-		p, err := paramProposal(s.Cmd.ErrOrStderr(), pool, chain, a)
+		p, err := paramProposal(s.Cmd.ErrOrStderr(), listedAssets(ctx, c), pool, chain, a)
 		if err != nil {
 			return err
 		}
@@ -102,16 +102,28 @@ func showDryRun(ctx context.Context, s *session.Session, c *client.Control, chan
 	})
 }
 
+// listedAssets returns the cluster's assets under their IDs in lowercase. They serve only for warnings, so a node that
+// does not answer is reported by the next request, after any mistake in the arguments.
+func listedAssets(ctx context.Context, c *client.Control) (l ledger.Listing) {
+	var listed client.Assets
+	_ = c.Get(ctx, "/v1/assets", nil, &listed)
+	for _, a := range listed.Assets {
+		l.Assets = append(l.Assets, ledger.AssetParam{ID: strings.ToLower(a.ID), Symbol: a.Symbol, Decimals: a.Decimals, Chain: a.Chain, Token: a.Token, Stable: a.Stable})
+	}
+	return l
+}
+
 // paramProposal reads arguments of the form NAME=VALUE, and warns of bare numbers that are probably meant in another
 // unit.
-func paramProposal(warnings io.Writer, pool, chain string, a []string) (client.Proposal, error) {
+func paramProposal(warnings io.Writer, l ledger.Listing, pool, chain string, a []string) (client.Proposal, error) {
 	p := client.Proposal{Kind: "set"}
+	owner := cmp.Or(pool, strings.ToLower(typed.Clean(chain)))
 	for _, x := range a {
 		name, value, ok := strings.Cut(x, "=")
 		if !ok || name == "" {
 			return p, cli.Usagef("%q: expected NAME=VALUE, with quotes around a value that has a space, as in cap_day='5 BTC'", x)
 		}
-		value, err := proposedValue(warnings, name, value)
+		value, err := proposedValue(warnings, units.Of(name, strings.ToLower(typed.Clean(owner)), l), name, value)
 		if err != nil {
 			return p, cli.Usagef("%s: %w", name, err)
 		}
@@ -123,15 +135,15 @@ func paramProposal(warnings io.Writer, pool, chain string, a []string) (client.P
 		case chain == "" && ofChain:
 			return p, cli.Usagef("%s is a parameter of a chain: name the chain with --chain", name)
 		}
-		p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
+		p.Changes = append(p.Changes, client.Setting{Pool: owner, Name: name, Value: value})
 	}
 	return p, nil
 }
 
 // proposedValue returns what a proposal carries for a typed value. It converts ratios and dollars, because nodes of
 // earlier releases do not. The node converts the other units.
-func proposedValue(warnings io.Writer, name, value string) (string, error) {
-	text, u := typed.Clean(value), units.Of(name, "", ledger.Listing{})
+func proposedValue(warnings io.Writer, u units.Unit, name, value string) (string, error) {
+	text := typed.Clean(value)
 	switch {
 	case name == "escrow_guardians" && (text == "" || strings.EqualFold(text, "none")):
 		return "", nil
