@@ -49,7 +49,7 @@ func TestInhibitionRules(t *testing.T) {
 		severities[r.Alert] = append(severities[r.Alert], r.Labels["severity"])
 	}
 	for _, name := range neverMuted {
-		if !slices.Equal(severities[name], []string{"page"}) {
+		if !slices.Equal(slices.Compact(severities[name]), []string{"page"}) {
 			t.Errorf("%s must always page, but has the severities %v", name, severities[name])
 		}
 	}

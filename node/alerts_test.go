@@ -95,7 +95,7 @@ func healthyNode() map[string]string {
 	series := map[string]string{
 		`up`: "1", `coffer_ready`: "1", `coffer_paused`: "0",
 		`coffer_halted{why="broken"}`: "0", `coffer_halted{why="halt"}`: "0", `coffer_halted{why="hold"}`: "0",
-		`coffer_halted{why="vote"}`: "0", `coffer_halted{why="node"}`: "0",
+		`coffer_halted{why="vote"}`: "0", `coffer_halted{why="node"}`: "0", `coffer_all_payouts_halted`: "0",
 		`coffer_ledger_panic_age_seconds`:             "3600",
 		`coffer_withdrawals_stopped{asset="btc"}`:     "0",
 		`coffer_asset_halted{asset="btc"}`:            "0",
@@ -107,7 +107,7 @@ func healthyNode() map[string]string {
 
 		`coffer_forked_height`: "0", `coffer_unproven_height`: "0", `coffer_contradicted_height`: "0",
 		`coffer_snapshots_failed`: "0", `coffer_complaints`: "1", `coffer_shunned_members`: "0",
-		`coffer_equivocations_total`: "1", `coffer_leaders_proved`: "0", `coffer_members_spare`: "1",
+		`coffer_equivocations_total`: "1", `coffer_leaders_proved`: "0", `coffer_chain_members_spare{chain="eth"}`: "1",
 		`coffer_leader_known`: "1", `coffer_leader_changes_total`: "+0.25",
 		`coffer_applied_lag_entries`: "2048", `coffer_certified_lag_entries`: "4096",
 		`coffer_member_last_heard_seconds{peer="b"}`: "60",
@@ -149,7 +149,7 @@ func healthyNode() map[string]string {
 
 		`coffer_disk_free_bytes`: "4294967296", `coffer_disk_days_left`: "14", `coffer_log_sync_seconds`: "0.2",
 		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_backup_outdated`: "0", `coffer_votes_awaited`: "0", `coffer_preparams`: "1",
-		`coffer_stop_votes_awaited`: "0", `coffer_journal_witness`: "1", `coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
+		`coffer_urgent_votes_awaited`: "0", `coffer_journal_witness`: "1", `coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
 		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1", `coffer_archive_missing_segments`: "0",
 	}
 	for _, chain := range alertedChains() {
@@ -203,8 +203,8 @@ func alertCases() []alertCase {
 		{"TransactionRefused", `coffer_signer_refusals_total{check="transaction"}`, "+0.3"},
 		{"LedgerBehindChain", `coffer_signer_refusals_total{check="fence"}`, "+1.3"},
 		{"OwnLimitRefuses", `coffer_signer_refusals_total{check="limit"}`, "+0.02"},
-		{"NoSpareSigner", `coffer_members_spare`, "0"},
-		{"NoSpareSigner", `coffer_members_spare`, "-1"},
+		{"NoSpareSigner", `coffer_chain_members_spare{chain="eth"}`, "0"},
+		{"NoSpareSigner", `coffer_chain_members_spare{chain="eth"}`, "-1"},
 		{"MemberSilent", `coffer_member_last_heard_seconds{peer="b"}`, "61"},
 		{"NoLeader", `coffer_leader_known`, "0"},
 		{"LeaderUnsteady", `coffer_leader_changes_total`, "+0.4"},
@@ -246,7 +246,7 @@ func alertCases() []alertCase {
 		{"DiskFills", `coffer_disk_days_left`, "13"},
 		{"DiskSlow", `coffer_log_sync_seconds`, "0.21"},
 		{"VoteAwaited", `coffer_votes_awaited`, "1"},
-		{"VoteAwaited", `coffer_stop_votes_awaited`, "1"},
+		{"VoteAwaited", `coffer_urgent_votes_awaited`, "1"},
 		{"DrillOld", `coffer_drill_age_seconds`, "2592001"},
 		{"BackupOld", `coffer_backup_missing`, "1"},
 		{"BackupOld", `coffer_backup_outdated`, "1"},
@@ -314,10 +314,10 @@ func TestAlertsFire(t *testing.T) {
 			})
 		}
 	}
-	// expect checks that of the selected alerts, one instance of one alert exists at the end.
+	// expect checks that of the selected alerts, one instance of one alert exists at the end. It may have both severities.
 	expect := func(selector, alert string) object {
 		return object{
-			"expr": "count by (alertname, alertstate) (ALERTS" + selector + ")", "eval_time": fmt.Sprint(testMinutes, "m"),
+			"expr": "count by (alertname, alertstate) (count without (severity) (ALERTS" + selector + "))", "eval_time": fmt.Sprint(testMinutes, "m"),
 			"exp_samples": []object{{"labels": fmt.Sprintf(`{alertname=%q,alertstate="firing"}`, alert), "value": 1}},
 		}
 	}

@@ -54,6 +54,7 @@ var (
 	descSpare    = desc("coffer_members_spare", "Members that are able to sign in excess of those that a payout needs, on the chain with the fewest. Payouts stop there while this is negative.")
 	descHeard    = desc("coffer_member_last_heard_seconds", "Seconds since this node last received a message from the peer, or since the node started if it has received none.", "peer")
 	descHalted   = desc("coffer_halted", "1 for each active cause that stops payouts. The causes broken and vote stop all payouts, halt and hold stop all or those of one chain, and node means that this node does not sign.", "why")
+	descHaltAll  = desc("coffer_all_payouts_halted", "1 while a halt stops the payouts of all chains.")
 	descAsset    = desc("coffer_asset_halted", "1 while payouts of the asset are halted, for example because custody is below liabilities.", "asset")
 	descCustody  = desc("coffer_custody_units", "Custody balance that a quorum last attested, including payouts in flight, in base units.", "asset")
 	descOwed     = desc("coffer_liabilities_units", "Balance that the ledger expected in custody at the same block, including the unattributed balance, in base units.", "asset")
@@ -84,7 +85,7 @@ var (
 	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians, and before protocol version 5.", "role")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
-	descStopVote = desc("coffer_stop_votes_awaited", "Proposals in coffer_votes_awaited that would halt payouts or set another emergency flag.")
+	descUrgent   = desc("coffer_urgent_votes_awaited", "Proposals in coffer_votes_awaited that cannot wait a day, such as a halt, a lower cap, an eviction or a key rotation.")
 	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that a backup names and that would be a witness in a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
 	descOutdated = desc("coffer_backup_outdated", "1 while node.toml has changed since the latest backup.")
@@ -98,8 +99,8 @@ var (
 func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
-		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descStopVote, descWitness, descBackup, descOutdated, descFree, descDays, descSync, descArchive, descEquiv,
+		descSpare, descBlamed, descHeard, descHalted, descHaltAll, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descUrgent, descWitness, descBackup, descOutdated, descFree, descDays, descSync, descArchive, descEquiv,
 	}, slices.Concat(escrowDescs, signerDescs)...) {
 		ch <- d
 	}
@@ -135,24 +136,37 @@ func (c collector) chainReads(v *ledger.State, reads map[string]api.ChainStatus,
 	}
 }
 
-// awaitedVotes counts the proposals that wait for a member's vote, and the emergency stops among them.
-func awaitedVotes(v *ledger.State, m ledger.MemberID) (all, stops float64) {
+// awaitedVotes counts the proposals that wait for a member's vote, and the urgent ones among them.
+func awaitedVotes(v *ledger.State, m ledger.MemberID) (all, urgent float64) {
 	for _, b := range v.Ballots.All() {
 		if v.AwaitsVote(b, m) {
 			all++
-			stops += one(b.Proposal.Kind == ledger.ProposeStop)
+			urgent += one(!canWait(v, b.Proposal))
 		}
 	}
-	return all, stops
+	return all, urgent
+}
+
+// canWait reports whether a vote is known to be able to wait a day. Every other kind is urgent, including a future one.
+func canWait(v *ledger.State, p ledger.Proposal) bool {
+	switch p.Kind {
+	case ledger.ProposeSet: // A change without a delay, such as a lower cap, limits the damage of an attack.
+		return v.Terms(p).DelayMillis > 0
+	case ledger.ProposeChain, ledger.ProposeAsset, ledger.ProposeAdmit, ledger.ProposeReplace, ledger.ProposeRefresh,
+		ledger.ProposeSocialise, ledger.ProposeSettle, ledger.ProposeWaive, ledger.ProposeTreasury,
+		ledger.ProposeBook, ledger.ProposeTopUp, ledger.ProposeGasFloat, ledger.ProposeBTCFloat:
+		return true
+	}
+	return false
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
 	gauge(descHeight, float64(v.Height))
-	votes, stops := awaitedVotes(v, st.Member)
+	votes, urgent := awaitedVotes(v, st.Member)
 	gauge(descAwaited, votes)
-	gauge(descStopVote, stops)
+	gauge(descUrgent, urgent)
 	gauge(descLag, float64(st.Commit-min(v.Height, st.Commit)))
 	gauge(descCertLag, float64(v.Height-min(raft.Certified.Height, v.Height)))
 	gauge(descLeading, one(raft.Leading))
@@ -224,6 +238,7 @@ func ofLedger(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels 
 	if since, _ := v.Drilled(); since != 0 {
 		gauge(descDrill, seconds(since))
 	}
+	gauge(descHaltAll, one(v.OutflowsHalt != ""))
 	why, _, _ := strings.Cut(v.OutflowsHalt, ":")
 	active := map[string]bool{why: true}
 	for _, h := range v.HaltedChains {

@@ -229,6 +229,9 @@ func TestMetricsOfAHaltedChain(t *testing.T) {
 	c.All(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
 	got := map[string]float64{}
 	ofLedger(c.s, func(d *prometheus.Desc, value float64, labels ...string) {
+		if d == descHaltAll && value != 0 {
+			t.Error("the halt of one chain counts as a halt of all payouts")
+		}
 		if (d == descHalted || d == descAsset) && value != 0 {
 			got[labels[0]] = value
 		}
@@ -238,18 +241,25 @@ func TestMetricsOfAHaltedChain(t *testing.T) {
 	}
 }
 
-// Only a proposal to stop something is urgent, and only until the member has voted.
+// A proposal is urgent unless it is known to be able to wait, and only until the member has voted.
 func TestMetricsOfAwaitedVotes(t *testing.T) {
-	c := running(t)
-	for _, p := range []ledger.Proposal{
-		{Kind: ledger.ProposeRefresh, Text: "routine", Seats: &ledger.Seats{Row: c.s.Epoch().Row()}},
-		{Kind: ledger.ProposeStop, Text: "theft", Flag: ledger.FlagHalt},
+	seats := &ledger.Seats{Row: running(t).s.Epoch().Row()}
+	for _, tc := range []struct {
+		p      ledger.Proposal
+		urgent float64
+	}{
+		{ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "a routine refresh", Seats: seats}, 0},
+		{ledger.Proposal{Kind: ledger.ProposeSet, Text: "more income", Changes: []ledger.Change{{Pool: "btc", Name: "rf", Value: "1500"}}}, 0},
+		{ledger.Proposal{Kind: ledger.ProposeSet, Text: "a lower cap", Changes: []ledger.Change{{Pool: "btc", Name: "cap_hour", Value: "100000"}}}, 1},
+		{ledger.Proposal{Kind: ledger.ProposeStop, Text: "a theft", Flag: ledger.FlagHalt}, 1},
+		{ledger.Proposal{Kind: ledger.ProposeRekey, Text: "leaked key shares", Seats: seats}, 1},
 	} {
-		c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
-	}
-	for seat, want := range [][2]float64{{0, 0}, {2, 1}} {
-		if all, stops := awaitedVotes(c.s, c.s.Epoch().Members[seat].ID); [2]float64{all, stops} != want {
-			t.Errorf("member %d has %v awaited votes and %v stops, want %v", seat, all, stops, want)
+		c := running(t)
+		c.Say(0, ledger.KindVote, ledger.Vote{Hash: tc.p.Hash(), Yes: true, Proposal: &tc.p})
+		for seat, want := range [][2]float64{{0, 0}, {1, tc.urgent}} {
+			if all, urgent := awaitedVotes(c.s, c.s.Epoch().Members[seat].ID); [2]float64{all, urgent} != want {
+				t.Errorf("%s: member %d has %v awaited votes and %v urgent ones, want %v", tc.p.Text, seat, all, urgent, want)
+			}
 		}
 	}
 }

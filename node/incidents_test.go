@@ -28,41 +28,66 @@ func becomes(from, to float64, seconds int) string {
 	return fmt.Sprintf("%fx%d %fx%d", from, seconds/15, to, incidentSamples)
 }
 
+// agesAfter is an age that begins to grow after some seconds.
+func agesAfter(seconds int) string { return fmt.Sprintf("0x%d 0+15x%d", seconds/15, incidentSamples) }
+
 func incidents() []incident {
 	type series = map[string]string
 	const (
-		spare   = `coffer_members_spare`
-		oldest  = `coffer_outflow_oldest_seconds{state="PLANNED",asset="usdt.eth"}`
-		ethRead = `coffer_chain_read_age_seconds{chain="eth"}`
+		spare     = `coffer_chain_members_spare` // for the causes that affect all chains
+		ethSpare  = spare + `{chain="eth"}`
+		btcOldest = `coffer_outflow_oldest_seconds{state="QUEUED",asset="btc"}`
+		oldest    = `coffer_outflow_oldest_seconds{state="PLANNED",asset="usdt.eth"}`
+		ethRead   = `coffer_chain_read_age_seconds{chain="eth"}`
 	)
 	ages := fmt.Sprint("0+15x", incidentSamples)
-	on, off := becomes(0, 1, 0), becomes(1, 0, 0)
+	on, off, tooFew := becomes(0, 1, 0), becomes(1, 0, 0), becomes(1, -1, 0)
 	solvencyAge := func(asset string) string { return `coffer_solvency_age_seconds{asset="` + asset + `"}` }
 	return []incident{
 		{"this node is down", series{`up`: off}, "NodeDown", ""},
 		{"another node is down", series{spare: off, `coffer_member_last_heard_seconds{peer="b"}`: ages}, "", "MemberSilent NoSpareSigner"},
 		{"the quorum is lost", series{ // Ledger time stands still, and with it the ages of prices and payouts.
-			`coffer_leader_known`: off, `coffer_ready`: off, spare: becomes(1, -1, 0),
+			`coffer_leader_known`: off, `coffer_ready`: off, spare: tooFew, ethSpare: tooFew,
 			`coffer_member_last_heard_seconds{peer="b"}`: ages, `coffer_member_last_heard_seconds{peer="c"}`: ages,
 		}, "NoLeader", ""},
 		{"this journal fails", series{`coffer_journal_failing`: on, `coffer_journal_witness`: off, spare: off}, "JournalFails", ""},
 		{"this journal and another fail", series{
-			`coffer_journal_failing`: on, `coffer_journal_witness`: off, spare: becomes(1, -1, 0), oldest: ages,
+			`coffer_journal_failing`: on, `coffer_journal_witness`: off, spare: tooFew, ethSpare: tooFew, oldest: ages,
 		}, "JournalFails", ""},
-		{"two other journals fail", series{spare: becomes(1, -1, 0), oldest: ages}, "NoSpareSigner", ""},
+		{"two other journals fail", series{spare: tooFew, ethSpare: tooFew, oldest: ages}, "NoSpareSigner", ""},
 		{"the journal is removed", series{`coffer_journal_witness`: off}, "", "JournalNoWitness"},
-		{"this endpoint is down", series{ethRead: ages, `coffer_ready`: off, spare: off}, "ChainUnread", "NotReady"},
+		{"this endpoint is down", series{ethRead: ages, `coffer_ready`: off, ethSpare: off}, "ChainUnread", "NotReady"},
 		{"a shared endpoint is down", series{
-			ethRead: ages, spare: becomes(1, -1, 0), oldest: ages, solvencyAge("eth"): ages, solvencyAge("usdt.eth"): ages,
+			ethRead: ages, ethSpare: tooFew, oldest: ages, solvencyAge("eth"): ages, solvencyAge("usdt.eth"): ages,
 			`coffer_fee_rate_age_seconds{chain="eth"}`: ages, `coffer_chain_height_age_seconds{chain="eth"}`: ages,
 		}, "ChainUnread", ""},
 		{"an endpoint is down and another chain is not reconciled", series{ethRead: ages, solvencyAge("btc"): ages}, "ChainUnread SolvencyUnknown", ""},
 		{"a token is unreadable and two other journals fail", series{
-			`coffer_chain_read_age_seconds{chain="icp/usdc.icp"}`: ages, spare: becomes(1, -1, 0),
+			`coffer_chain_read_age_seconds{chain="icp/usdc.icp"}`: ages, spare: tooFew, ethSpare: tooFew,
 		}, "ChainUnread NoSpareSigner", ""},
 		{"two clocks are wrong", series{
-			spare: becomes(1, -1, 0), `coffer_certified_lag_entries`: fmt.Sprint("0+120x", incidentSamples), oldest: ages,
+			spare: tooFew, ethSpare: tooFew, `coffer_certified_lag_entries`: fmt.Sprint("0+120x", incidentSamples), oldest: ages,
 		}, "NoSpareSigner", ""},
+		{"one member is down and another flaps", series{spare: strings.TrimSpace(strings.Repeat("-1x11 0x3 ", 16))}, "NoSpareSigner", ""},
+		{"all payouts are halted by a vote", series{`coffer_halted{why="vote"}`: on, `coffer_all_payouts_halted`: on, oldest: ages}, "OutflowsHalted", ""},
+		{"one chain is halted", series{`coffer_halted{why="hold"}`: on, `coffer_asset_halted{asset="usdt.eth"}`: on, oldest: ages}, "Insolvent OutflowsHalted", ""},
+		{"one chain is halted and Bitcoin is above its fee cap", series{
+			`coffer_halted{why="hold"}`: on, `coffer_all_payouts_halted`: becomes(0, 0, 0), `coffer_asset_halted{asset="eth"}`: on,
+			`coffer_batches_stuck_at_cap{chain="btc"}`: becomes(0, 1, 900), btcOldest: agesAfter(900),
+		}, "Insolvent OutflowOld OutflowsHalted", "StuckAtFeeCap"},
+		{"one chain is unread and then nothing is certified", series{
+			ethRead: ages, ethSpare: tooFew, `coffer_certified_lag_entries`: becomes(0, 5000, 900), btcOldest: agesAfter(900),
+		}, "ChainUnread NoCertificates", ""},
+		{"one chain is unread and then two other journals fail", series{
+			ethRead: ages, ethSpare: tooFew, spare: becomes(1, -1, 900), spare + `{chain="btc"}`: becomes(1, -1, 900), btcOldest: agesAfter(900),
+		}, "ChainUnread NoSpareSigner", ""},
+		{"one chain lacks signers and then Bitcoin payouts wait", series{ethSpare: tooFew, btcOldest: agesAfter(900)}, "NoSpareSigner OutflowOld", ""},
+		{"one chain lacks signers and then an epoch does not open", series{
+			ethSpare: tooFew, `coffer_epoch_opening`: becomes(0, 1, 900), btcOldest: agesAfter(900),
+		}, "FlipOpen NoSpareSigner", ""},
+		{"the float for small payouts is empty and large ones wait for a fee rate", series{
+			`coffer_float_units{chain="btc",vault="pool"}`: off, `coffer_fee_rate_age_seconds{chain="btc"}`: agesAfter(900), btcOldest: agesAfter(1500),
+		}, "FloatLow OutflowOld", "FeeRateStale"},
 		{"prices are stale", series{
 			`coffer_price_age_seconds{asset="btc"}`: ages, `coffer_price_age_seconds{asset="eth"}`: ages,
 			`coffer_venue_failures_total{venue="kraken"}`: ages,
@@ -75,13 +100,14 @@ func incidents() []incident {
 		{"a float is empty", series{
 			`coffer_float_ratio{chain="eth",vault="gas"}`: off, `coffer_float_units{chain="eth",vault="gas"}`: off, oldest: ages,
 		}, "FloatLow", ""},
-		{"a routine vote", series{`coffer_votes_awaited`: on, `coffer_stop_votes_awaited`: becomes(0, 0, 0)}, "", "VoteAwaited"},
-		{"a vote to halt", series{`coffer_votes_awaited`: on, `coffer_stop_votes_awaited`: on}, "VoteAwaited", ""},
+		{"a routine vote", series{`coffer_votes_awaited`: on, `coffer_urgent_votes_awaited`: becomes(0, 0, 0)}, "", "VoteAwaited"},
+		{"a vote to halt", series{`coffer_votes_awaited`: on, `coffer_urgent_votes_awaited`: on}, "VoteAwaited", ""},
 		{"a theft", series{
-			`coffer_halted{why="halt"}`: on, `coffer_asset_halted{asset="btc"}`: becomes(0, 1, 120), solvencyAge("btc"): ages, oldest: ages,
+			`coffer_halted{why="halt"}`: on, `coffer_all_payouts_halted`: on,
+			`coffer_asset_halted{asset="btc"}`: becomes(0, 1, 120), solvencyAge("btc"): ages, oldest: ages,
 		}, "Insolvent OutflowsHalted", ""},
 		{"a theft and a fork while the journal and an endpoint fail", series{
-			`coffer_journal_failing`: on, ethRead: ages, spare: becomes(1, -1, 0),
+			`coffer_journal_failing`: on, ethRead: ages, spare: tooFew, ethSpare: tooFew,
 			`coffer_halted{why="halt"}`: becomes(0, 1, 900), `coffer_asset_halted{asset="eth"}`: becomes(0, 1, 900),
 			`coffer_forked_height`: becomes(0, 7, 900), `coffer_escrow_exit_blocks`: becomes(2016, 2015, 900),
 		}, "ChainUnread EscrowNearExit Forked Insolvent JournalFails OutflowsHalted", ""},

@@ -52,7 +52,7 @@ func TestSignerGauges(t *testing.T) {
 		got[strings.Join(append([]string{fqName.FindStringSubmatch(d.String())[1]}, labels...), ",")] = value
 	})
 	want := map[string]float64{
-		"coffer_members_spare": -1,
+		"coffer_members_spare": -1, "coffer_chain_members_spare,": 0, "coffer_chain_members_spare,btc": 0, "coffer_chain_members_spare,eth": -1,
 		"coffer_member_unable_to_sign," + m[0].Name + ",offline,": 1, "coffer_member_unable_to_sign," + m[1].Name + ",chain,eth": 1,
 	}
 	if !maps.Equal(got, want) {

@@ -25,26 +25,32 @@ route:
 
 # A cause that pages mutes its symptoms on the same node. The "for" durations in alerts.yml let each
 # cause fire first. Alerts for theft, forks, solvency, keys and escrow deadlines are not muted, except
-# for SolvencyUnknown and SnapshotFailed while their own cause pages.
+# for SolvencyUnknown and SnapshotFailed while their own cause pages. Only a cause that affects all
+# chains may mute an alert of another chain.
 inhibit_rules:
   # Without a leader, nothing advances.
   - source_matchers: [severity = page, alertname = NoLeader]
     target_matchers: ['alertname =~ "NoSpareSigner|NoCertificates|FlipOpen|OutflowOld|MemberSilent|ReplicaBehind|TallyOld|NotReady"']
     equal: [cluster, node, job, instance]
 
-  # This node is one of those that cannot sign, and its operator already knows why. A single
-  # unreadable token, such as icp/usdc.icp, is no such cause.
-  - source_matchers: [severity = page, 'chain !~ ".+/.+"', 'alertname =~ "JournalFails|NodeSignsNothing|ChainUnread"']
+  # This node is one of those that cannot sign, and its operator already knows why.
+  - source_matchers: [severity = page, 'alertname =~ "JournalFails|NodeSignsNothing"']
     target_matchers: [alertname = NoSpareSigner]
     equal: [cluster, node, job, instance]
 
-  # Too few members can sign.
+  # Too few members can sign. NoSpareSigner fires for each affected chain, and also without a chain
+  # if the cause affects all of them. Only that alert mutes the symptoms that have no chain.
   - source_matchers: [severity = page, alertname = NoSpareSigner]
-    target_matchers: ['alertname =~ "NoCertificates|FlipOpen|OutflowOld|EscrowPermitOld|ReshareStuck"']
+    target_matchers: ['alertname =~ "NoSpareSigner|NoCertificates|FlipOpen|OutflowOld|EscrowPermitOld|ReshareStuck"']
+    equal: [cluster, node, job, instance, chain]
+
+  # All payouts are known to wait.
+  - source_matchers: [severity = page, 'alertname =~ "Broken|NoCertificates|FlipOpen"']
+    target_matchers: ['alertname =~ "OutflowOld|EscrowPermitOld"']
     equal: [cluster, node, job, instance]
 
-  # Payouts are known to wait.
-  - source_matchers: [severity = page, 'alertname =~ "Broken|OutflowsHalted|NoCertificates|FlipOpen"']
+  # All payouts are halted. The halt of one chain raises Insolvent for its assets instead.
+  - source_matchers: [severity = page, scope = all, alertname = OutflowsHalted]
     target_matchers: ['alertname =~ "OutflowOld|EscrowPermitOld"']
     equal: [cluster, node, job, instance]
 
@@ -60,11 +66,11 @@ inhibit_rules:
 
   # One chain cannot be read.
   - source_matchers: [severity = page, alertname = ChainUnread]
-    target_matchers: ['alertname =~ "SolvencyUnknown|OutflowOld|FeeRateStale|ChainStale|BitcoinStale|LitecoinStale|EthereumStale|NetworkStale|NetworkStalled"']
+    target_matchers: ['alertname =~ "NoSpareSigner|SolvencyUnknown|OutflowOld|FeeRateStale|ChainStale|BitcoinStale|LitecoinStale|EthereumStale|NetworkStale|NetworkStalled"']
     equal: [cluster, node, job, instance, chain]
 
-  # One chain has no money for fees.
-  - source_matchers: [severity = page, alertname = FloatLow]
+  # One chain has no money for fees. On Bitcoin and Litecoin, only small payouts need the float.
+  - source_matchers: [severity = page, 'chain !~ "btc|ltc"', alertname = FloatLow]
     target_matchers: ['alertname =~ "OutflowOld|StuckAtFeeCap"']
     equal: [cluster, node, job, instance, chain]
 

@@ -76,10 +76,16 @@ groups:
           summary: "This node sees less {{ $labels.asset }} in custody than the other members attested."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#solvencydisputed
       - alert: OutflowsHalted
-        expr: coffer_halted{why=~"halt|hold|vote"} == 1
+        expr: coffer_halted{why=~"halt|hold|vote"} == 1 and ignoring(why) coffer_all_payouts_halted == 1
+        labels: {severity: page, scope: all}
+        annotations:
+          summary: "All payouts are halted until a vote lifts the halt."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowshalted
+      - alert: OutflowsHalted
+        expr: coffer_halted{why=~"halt|hold|vote"} == 1 unless ignoring(why) coffer_all_payouts_halted == 1
         labels: {severity: page}
         annotations:
-          summary: "All payouts, or those of one chain, are halted until a vote lifts the halt."
+          summary: "The payouts of at least one chain are halted until a vote lifts the halt."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowshalted
       - alert: NodeSignsNothing
         expr: coffer_halted{why="node"} == 1
@@ -152,18 +158,18 @@ groups:
           summary: "This node refused to sign a payout because of an outflow cap, a local limit or screening."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ownlimitrefuses
       - alert: NoSpareSigner
-        expr: coffer_members_spare == 0
-        for: 4m
+        expr: coffer_chain_members_spare <= 0
+        for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "No more members are able to sign than are needed, so one more failure stops payouts."
+          summary: 'No member is spare on {{ or $labels.chain "any chain" }}, so one more failure stops payouts there.'
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
+      # This rule waits for four of the last ten minutes, because a member that flaps would reset a "for" duration.
       - alert: NoSpareSigner
-        expr: coffer_members_spare < 0
-        for: 4m
+        expr: coffer_chain_members_spare < 0 and count_over_time((coffer_chain_members_spare < 0)[10m:15s]) > 16
         labels: {severity: page}
         annotations:
-          summary: "Too few members are able to sign, so payouts have stopped."
+          summary: 'Too few members are able to sign, so payouts have stopped on {{ or $labels.chain "every chain" }}.'
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
       - alert: MemberSilent
         expr: coffer_member_last_heard_seconds > 60
@@ -421,18 +427,18 @@ groups:
           summary: "Writes to the log are so slow that this node rejects requests."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskslow
       - alert: VoteAwaited
-        expr: coffer_votes_awaited > 0 unless coffer_stop_votes_awaited > 0
+        expr: coffer_votes_awaited > 0 unless coffer_urgent_votes_awaited > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "A proposal awaits this member's vote."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
       - alert: VoteAwaited
-        expr: coffer_stop_votes_awaited > 0
+        expr: coffer_urgent_votes_awaited > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "A proposal to halt payouts or to set another emergency flag awaits this member's vote."
+          summary: "An urgent proposal, such as a halt or a key rotation, awaits this member's vote."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
