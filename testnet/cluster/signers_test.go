@@ -19,6 +19,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -193,7 +194,7 @@ func (n *signerNet) withLimits() {
 	id := n.cli(3, "account")["id"].(string)
 	n.until("the deposit of ether", func() bool {
 		a, err := n.at[3].Account(n.ctx, id)
-		return err == nil && len(a.Health.Positions) == 2
+		return err == nil && slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == "eth" && p.Collateral != "0" })
 	})
 	for _, c := range []struct {
 		pool, to string
