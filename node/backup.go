@@ -13,6 +13,7 @@ import (
 
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
@@ -59,7 +60,12 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 		return BackupHeader{}, err
 	}
 	defer ks.Close()
-	file, settings, err := keeping.BackupSettings(dir, ks)
+	text, err := config.ReadText(dir)
+	if err != nil {
+		return BackupHeader{}, err
+	}
+	cfg, _ := config.Load(dir) // The key shares matter more than a mistake in the settings, which then name no journal.
+	settings, err := keeping.SettingsToBackUp(text, cfg.BackupTo.Journal, ks)
 	if err != nil {
 		return BackupHeader{}, err
 	}
@@ -70,7 +76,7 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	if err := keybackup.WriteNewFile(path, out); err != nil {
 		return h, err
 	}
-	return h, keeping.NoteBackup(ks, h, file)
+	return h, keeping.NoteBackup(ks, h, settings)
 }
 
 // ReadBackupHeader reads the unencrypted header of a backup without verifying it.

@@ -36,7 +36,9 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ks.Close()
-	n := keeping.NewBackups(workertest.At(nil), dir, nil, key, ks)
+	text, err := config.ReadText(dir)
+	noError(t, err)
+	n := keeping.NewBackups(workertest.At(nil), dir, func() ([]byte, config.BackupTarget) { return text, config.BackupTarget{} }, key, ks)
 	serve := func(h http.Handler) (stop func()) {
 		t.Helper()
 		l, err := listenControl(dir)

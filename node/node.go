@@ -120,7 +120,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	shares, _ := n.keys.Shares() // Only for display. The keeper reports unreadable key shares.
 	n.startedWithShares = len(shares) > 0
-	n.backups = keeping.NewBackups(m, cfg.Dir, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
+	n.backups = keeping.NewBackups(m, cfg.Dir, func() ([]byte, config.BackupTarget) { return n.settings.Accepted() }, n.key, n.keys)
 	n.self = ledger.MemberID(n.key.Public().(ed25519.PublicKey))
 	n.board = signers.NewBoard(n.self, mishap.Now)
 	if seat := g.Epoch.Seat(n.self); seat >= 0 {

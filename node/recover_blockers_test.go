@@ -3,6 +3,7 @@ package node
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,8 +22,11 @@ func TestRecoverWarnsOfWhatBlocksTheRefresh(t *testing.T) {
 	for i, change := range []func(*Config){
 		func(c *Config) { folder(c, t.TempDir()) },
 		func(c *Config) { folder(c, filepath.Join(t.TempDir(), "missing")) },
-		func(c *Config) { c.LogLevel = "loud" },
-		func(c *Config) { noError(t, os.RemoveAll(c.BackupTo.Journal), os.Mkdir(c.BackupTo.Journal, 0o700)) },
+		func(*Config) {},
+		func(c *Config) {
+			c.Chains = append(c.Chains, ChainConfig{Name: "Solana", URL: "http://127.0.0.1:1"})
+			noError(t, os.RemoveAll(c.BackupTo.Journal), os.Mkdir(c.BackupTo.Journal, 0o700))
+		},
 	} {
 		cfg, err := LoadConfig(r.dirs[i])
 		change(&cfg)
@@ -31,9 +35,9 @@ func TestRecoverWarnsOfWhatBlocksTheRefresh(t *testing.T) {
 	var early [4]string
 	outs, errs := r.recover(func(i int, o *RecoveryOptions) { o.Progress = func(text string) { early[i] += text } }, 0, 1, 2, 3)
 	noError(t, errs[:]...)
-	for i, want := range []string{"", "cannot write a backup", "would not start (log_level", "no longer holds this node's journal"} {
-		got := strings.Join(outs[i].Plan.RefreshBlockers, "\n")
-		if (got == "") != (want == "") || !strings.Contains(got, want) || !strings.Contains(early[i], got) {
+	for i, want := range [][]string{nil, {"cannot write a backup"}, nil, {"would not start", "no longer holds this node's journal"}} {
+		got := outs[i].Plan.RefreshBlockers
+		if !slices.EqualFunc(got, want, func(text, part string) bool { return strings.Contains(text, part) && strings.Contains(early[i], text) }) {
 			t.Errorf("member %d has the blockers %q after the messages %q, want %q", i, got, early[i], want)
 		}
 	}

@@ -94,7 +94,7 @@ func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
 	return recovery.Open(dir, passphrase, recovery.Config{
 		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: config.WithDefaults(cfg).HistoryMiB,
 		RaftAddress: raftAddress, NewLedger: newLedger,
-		SettingsErr: cfg.Validate(g), BackupFolder: cfg.BackupTo.Folder,
+		SettingsErr: config.Usable(cfg, g), BackupFolder: cfg.BackupTo.Folder,
 		Journal: cfg.BackupTo.Journal, JournalCredentials: cfg.BackupTo.JournalCredentials, Listen: cfg.Listen, Peers: cfg.Peers, Guarded: guarded,
 		SaveAddresses: func(listen string, peers map[string]string) error { return config.SetAddresses(dir, listen, peers) },
 		CheckChains:   func(ctx context.Context, v *ledger.State) ([]string, error) { return checkChains(ctx, cfg, v) },

@@ -15,11 +15,8 @@ import (
 // Check runs the checks that node.Open runs before it needs a passphrase. The notes are warnings about settings
 // that work but may be unintended.
 func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
-	if err := c.Validate(g); err != nil {
+	if err := Usable(c, g); err != nil {
 		return nil, err
-	}
-	if _, err := OpenChains(c, g); err != nil {
-		return nil, c.redact(err)
 	}
 	listing := c.listing(g)
 	for i, x := range c.Chains { // Almost any name can be that of a further EVM network, including a misspelled one.
@@ -118,4 +115,13 @@ func (c Config) Shown() Config {
 // ParseMemberID parses a hexadecimal member ID in either case.
 func ParseMemberID(text string) (id ledger.MemberID, ok bool) {
 	return id, id.UnmarshalText([]byte(strings.ToLower(text))) == nil
+}
+
+// Usable returns why a node would not start with the settings, or nil. It contacts nothing.
+func Usable(c Config, g ledger.Genesis) error {
+	if err := c.Validate(g); err != nil {
+		return err
+	}
+	_, err := OpenChains(c, g)
+	return c.redact(err)
 }

@@ -313,3 +313,30 @@ func TestRestoredNodeChecksItsLimitsAgainOnceItHasCaughtUp(t *testing.T) {
 		}
 	}
 }
+
+// One vote has listed a chain, and a later one its asset. A restored node has caught up with only the first.
+func TestRestoredNodeRestartsWhileItCatchesUp(t *testing.T) {
+	g, keys := plantest.Genesis(plantest.Start)
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+	c.Limits = []policy.Limit{{Asset: "icp", Single: "5"}}
+	if err := os.WriteFile(c.listedFile(), nil, 0o600); err != nil || c.Validate(g) != nil {
+		t.Fatal(err, c.Validate(g))
+	}
+	v, err := ledger.NewState(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.Added, v.Chains = &ledger.Added{}, append(slices.Clone(v.Chains), icpParam)
+	v.Millis = uint64(time.Now().Add(-time.Hour).UnixMilli())
+	open, err := OpenChains(c, g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &Live{cfg: c, chains: open, lives: map[string]chan struct{}{}, listing: c.listing(g)}
+	if err := n.list(v); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Validate(g); err != nil {
+		t.Errorf("the node can neither reload nor start again: %v", err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -52,6 +53,7 @@ type Live struct {
 
 	mu        sync.RWMutex
 	cfg       Config
+	text      []byte // of node.toml, when cfg was loaded
 	chains    map[string]chains.Chain
 	screening *policy.Screening
 	alerts    *alert.Engine
@@ -61,6 +63,7 @@ type Live struct {
 // NewLive opens what a validated configuration describes, without contacting anything.
 func NewLive(c Config, g ledger.Genesis, users Users) (n *Live, err error) {
 	n = &Live{users: users, cfg: c, listing: c.listing(g), screening: policy.NewScreening(c.Screen), lives: map[string]chan struct{}{}}
+	n.text, _ = ReadText(c.Dir) // A program can run a node without that file, and then has no backups.
 	if n.chains, err = OpenChains(c, g); err != nil {
 		return nil, err
 	}
@@ -73,6 +76,22 @@ func (n *Live) Config() Config {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	return n.cfg
+}
+
+// Accepted returns the text of node.toml at the start or at the last successful reload, and its backup settings.
+func (n *Live) Accepted() (text []byte, to BackupTarget) {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.text, BackupTarget(n.cfg.BackupTo)
+}
+
+// ReadText returns the text of node.toml in dir.
+func ReadText(dir string) ([]byte, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
+	if err != nil {
+		return nil, fmt.Errorf("read configuration: %w", err)
+	}
+	return text, nil
 }
 
 // Chains returns the current adapters by the name of their chain. The caller must not modify the map.
@@ -114,6 +133,10 @@ func (n *Live) reload(ctx context.Context) (r Reloaded, err error) {
 	if err != nil {
 		return r, err
 	}
+	text, err := ReadText(n.cfg.Dir)
+	if err != nil {
+		return r, err
+	}
 	g, err := datadir.LoadGenesis(n.cfg.Dir)
 	if err != nil {
 		return r, err
@@ -141,12 +164,12 @@ func (n *Live) reload(ctx context.Context) (r Reloaded, err error) {
 			return r, err
 		}
 	}
-	n.take(cfg, r.Changed, all, engine)
+	n.take(cfg, text, r.Changed, all, engine)
 	return r, nil
 }
 
 // take switches to the new settings in one step, and restarts the work that depends on those that changed.
-func (n *Live) take(cfg Config, changed []string, all map[string]chains.Chain, engine *alert.Engine) {
+func (n *Live) take(cfg Config, text []byte, changed []string, all map[string]chains.Chain, engine *alert.Engine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next := map[string]chains.Chain{}
@@ -161,7 +184,7 @@ func (n *Live) take(cfg Config, changed []string, all map[string]chains.Chain, e
 	if n.cfg.Screen != cfg.Screen {
 		n.screening = policy.NewScreening(cfg.Screen)
 	}
-	n.chains, n.alerts = next, engine
+	n.chains, n.alerts, n.text = next, engine, text
 	to, from := reflect.ValueOf(&n.cfg).Elem(), reflect.ValueOf(cfg)
 	for i := range to.NumField() {
 		if key := tomlKey(to.Type().Field(i)); slices.Contains(changed, key) {

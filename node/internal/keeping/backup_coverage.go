@@ -1,6 +1,7 @@
 package keeping
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/sha256"
@@ -75,11 +76,11 @@ func coveredBy(h keybackup.BackupHeader, settings []byte) covered {
 // Backups writes a running node's backups, and tracks which key shares they contain.
 type Backups struct {
 	worker.Member
-	dir    string                     // the data directory
-	target func() config.BackupTarget // returns the current setting
-	key    ed25519.PrivateKey
-	keys   *keystore.Keystore
-	aside  aside // used only by Run
+	dir      string                               // the data directory
+	accepted func() ([]byte, config.BackupTarget) // as config.Live.Accepted
+	key      ed25519.PrivateKey
+	keys     *keystore.Keystore
+	aside    aside // used only by Run
 
 	mu      sync.Mutex
 	folder  covered // the newest automatic backup
@@ -91,10 +92,15 @@ type Backups struct {
 	changed bool               // node.toml has changed since the newest backup
 }
 
-// NewBackups returns the Backups of the node in dir, with the records of earlier backups from its keystore. target
-// returns the current backup_to setting.
-func NewBackups(m worker.Member, dir string, target func() config.BackupTarget, key ed25519.PrivateKey, keys *keystore.Keystore) *Backups {
-	return &Backups{Member: m, dir: dir, target: target, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
+// NewBackups returns the Backups of the node in dir, with the records of earlier backups from its keystore. accepted
+// returns the text of the settings with which the node runs, and their backup_to.
+func NewBackups(m worker.Member, dir string, accepted func() ([]byte, config.BackupTarget), key ed25519.PrivateKey, keys *keystore.Keystore) *Backups {
+	return &Backups{Member: m, dir: dir, accepted: accepted, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
+}
+
+func (b *Backups) target() config.BackupTarget {
+	_, to := b.accepted()
+	return to
 }
 
 // madeHere returns the shares among ids that were not restored from a backup.
@@ -284,6 +290,11 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	settings, err := b.settingsToBackUp()
+	if err != nil && to.On() {
+		return false, err
+	}
+	sum := sha256.Sum256(settings)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unnamed = len(c.now) > 0 && journal.ID != "" && b.folder.Journal != journal.ID && b.command.Journal != journal.ID
@@ -291,7 +302,7 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	if b.command.Millis > newest.Millis {
 		newest = b.command
 	}
-	b.changed = len(c.now) > 0 && newest.Config != nil && b.lacksSettings(newest)
+	b.changed = len(c.now) > 0 && newest.Config != nil && !bytes.Equal(newest.Config, sum[:])
 	b.lacking = nil
 	for _, id := range c.now {
 		if !slices.Contains(b.folder.Shares, id) && !slices.Contains(b.command.Shares, id) {
@@ -307,7 +318,7 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 		}
 	}
 	// Each epoch activation needs another backup, which records the active shares for a recovery drill.
-	return len(c.all()) > 0 && (b.folder.To != to.ID() || b.folder.Journal != journal.ID || len(c.now) > 0 && (b.folder.Epoch != c.epoch || b.lacksSettings(b.folder)) ||
+	return len(c.all()) > 0 && (b.folder.To != to.ID() || b.folder.Journal != journal.ID || len(c.now) > 0 && (b.folder.Epoch != c.epoch || !bytes.Equal(b.folder.Config, sum[:])) ||
 		slices.ContainsFunc(c.all(), func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Asked, id) })), nil
 }
 

@@ -31,6 +31,7 @@ type saver struct {
 	t      *testing.T
 	d      datadirtest.Operators
 	to     config.BackupTarget
+	text   []byte // of the accepted node.toml
 	folder string
 	by     *age.X25519Identity
 	log    *bytes.Buffer
@@ -51,10 +52,10 @@ func newSaver(t *testing.T) *saver {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &saver{t: t, d: d, folder: filepath.Join(t.TempDir(), "stick"), by: by, log: new(bytes.Buffer)}
+	s := &saver{t: t, d: d, folder: filepath.Join(t.TempDir(), "stick"), by: by, text: []byte("venues = []\n"), log: new(bytes.Buffer)}
 	m := workertest.At(nil)
 	m.ID, m.Logger = plantest.IDOf(key), slog.New(slog.NewTextHandler(s.log, nil))
-	s.Backups = NewBackups(m, d.Dirs[0], func() config.BackupTarget { return s.to }, key, ks)
+	s.Backups = NewBackups(m, d.Dirs[0], func() ([]byte, config.BackupTarget) { return s.text, s.to }, key, ks)
 	return s
 }
 
@@ -171,7 +172,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	if _ = s.look(); s.newest(1).Epoch != 4 {
 		t.Error("one more file of the same")
 	}
-	if again := NewBackups(s.Member, s.dir, s.target, s.key, s.keys); !again.mayReport(next) {
+	if again := NewBackups(s.Member, s.dir, s.accepted, s.key, s.keys); !again.mayReport(next) {
 		t.Error("forgotten over a restart")
 	}
 

@@ -50,7 +50,7 @@ func (b *Backups) SealTo(recipient, proof string) error {
 
 // seal returns an encrypted backup of the running node, and its record. keybackup.Seal describes the argument all.
 func (b *Backups) seal(all bool, to ...age.Recipient) (covered, []byte, error) {
-	file, settings, err := BackupSettings(b.dir, b.keys)
+	settings, err := b.settingsToBackUp()
 	if err != nil {
 		return covered{}, nil, err
 	}
@@ -59,11 +59,11 @@ func (b *Backups) seal(all bool, to ...age.Recipient) (covered, []byte, error) {
 		return covered{}, nil, err
 	}
 	h, out, err := keybackup.Seal(b.keys, b.key, g, settings, all, to)
-	return coveredBy(h, file), out, err
+	return coveredBy(h, settings), out, err
 }
 
 // NoteBackup records in a stopped node's keystore that the operator has made a backup by command. settings is the
-// content of node.toml at that time.
+// content of node.toml in that backup.
 func NoteBackup(ks *keystore.Keystore, h keybackup.BackupHeader, settings []byte) error {
 	return noteCovered(ks, coveredByCommand, coveredBy(h, settings))
 }

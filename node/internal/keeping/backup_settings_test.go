@@ -1,28 +1,24 @@
 package keeping
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 )
 
-// setLimit writes a valid node.toml with a local limit.
+// setLimit has the node accept a node.toml with a local limit.
 func (s *saver) setLimit(single string, more ...string) {
 	s.t.Helper()
 	text := "[[limit]]\nasset = 'btc'\nsingle = '" + single + "'\n"
 	for _, c := range s.d.Genesis.Chains {
 		text += "[[chain]]\nname = '" + c.Name + "'\nurl = 'http://127.0.0.1:1'\n"
 	}
-	if err := os.WriteFile(filepath.Join(s.dir, "node.toml"), []byte("listen = '/ip4/127.0.0.1/tcp/7101'\n"+text+strings.Join(more, "\n")), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	s.text = []byte("listen = '/ip4/127.0.0.1/tcp/7101'\n" + text + strings.Join(more, "\n"))
 }
 
 func TestAutomaticBackupsFollowTheSettings(t *testing.T) {
@@ -40,12 +36,6 @@ func TestAutomaticBackupsFollowTheSettings(t *testing.T) {
 	}
 	s.setLimit("1")
 	expect(1)
-	s.setLimit("2")
-	expect(2)
-	for _, unusable := range []string{"many", "'"} {
-		s.setLimit(unusable)
-		expect(2)
-	}
 	s.setLimit("2")
 	expect(2)
 
@@ -73,10 +63,21 @@ func TestManualBackupIsReportedAsOutdated(t *testing.T) {
 	expect(false)
 	s.setLimit("2")
 	expect(true)
-	s.Backups = NewBackups(s.Member, s.dir, s.target, s.key, s.keys) // The node restarts.
+	s.Backups = NewBackups(s.Member, s.dir, s.accepted, s.key, s.keys) // The node restarts.
 	expect(true)
 	backUp()
 	expect(false)
+
+	// The operator has removed the journal, and makes a backup before the node has closed it.
+	for _, open := range []datadir.Journal{{ID: "1", Location: "/mnt/journal"}, {}} {
+		if err := datadir.SaveJournal(s.keys, open); err != nil {
+			t.Fatal(err)
+		}
+		if open.ID != "" {
+			backUp()
+		}
+		expect(open.ID == "")
+	}
 }
 
 func (s *saver) restoreNewest() (keybackup.BackupHeader, config.Config) {
@@ -124,16 +125,8 @@ func TestRestoredNodeStartsWithALimitOnAnAssetThatAVoteListed(t *testing.T) {
 	if err := s.look(); err != nil {
 		t.Fatal(err)
 	}
-	voted := g.Assets[len(g.Assets)-1]
-	voted.ID = "dai.eth"
-	listed := struct {
-		Cluster ledger.Hash         `cbor:"1,keyasint"`
-		Chains  []ledger.ChainParam `cbor:"2,keyasint"`
-		Assets  []ledger.AssetParam `cbor:"3,keyasint"`
-	}{g.Hash(), g.Chains, append(g.Assets[:len(g.Assets):len(g.Assets)], voted)}
 	secret := filepath.Join(t.TempDir(), "secret")
-	if err := errors.Join(os.WriteFile(filepath.Join(s.dir, datadir.ListedFile), ledger.Marshal(listed), 0o600),
-		os.WriteFile(secret, []byte(strings.Repeat("s", 32)), 0o600)); err != nil {
+	if err := os.WriteFile(secret, []byte(strings.Repeat("s", 32)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s.setLimit("1", "[[limit]]", "asset = 'dai.eth'", "single = '5'",
@@ -141,7 +134,7 @@ func TestRestoredNodeStartsWithALimitOnAnAssetThatAVoteListed(t *testing.T) {
 	if err := s.look(); err != nil {
 		t.Fatal(err)
 	}
-	s.newest(2) // The running node finds the settings valid.
+	s.newest(2)
 	if _, cfg := s.restoreNewest(); cfg.Validate(g) != nil {
 		t.Errorf("the restored node does not start: %v", cfg.Validate(g))
 	}

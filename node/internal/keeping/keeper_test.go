@@ -28,7 +28,7 @@ func keeperOf(c *plantest.Cluster, i int) *Keeper {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	return NewKeeper(m, Needs{Keys: ks, Sessions: signing.NewSessions(m), Backups: NewBackups(m, "", func() config.BackupTarget { return config.BackupTarget{} }, c.Keys[i], ks), Restored: r})
+	return NewKeeper(m, Needs{Keys: ks, Sessions: signing.NewSessions(m), Backups: NewBackups(m, "", func() ([]byte, config.BackupTarget) { return nil, config.BackupTarget{} }, c.Keys[i], ks), Restored: r})
 }
 
 // A resharing follows the certified ledger. The state that began the task may come from a lying leader, have the
