@@ -152,7 +152,7 @@ func canWait(v *ledger.State, p ledger.Proposal) bool {
 	switch p.Kind {
 	case ledger.ProposeSet: // A change without a delay, such as a lower cap, limits the damage of an attack.
 		return v.Terms(p).DelayMillis > 0
-	case ledger.ProposeChain, ledger.ProposeAsset, ledger.ProposeAdmit, ledger.ProposeReplace, ledger.ProposeRefresh,
+	case ledger.ProposeChain, ledger.ProposeAsset, ledger.ProposeAdmit, ledger.ProposeReplace,
 		ledger.ProposeSocialise, ledger.ProposeSettle, ledger.ProposeWaive, ledger.ProposeTreasury,
 		ledger.ProposeBook, ledger.ProposeTopUp, ledger.ProposeGasFloat, ledger.ProposeBTCFloat:
 		return true

@@ -248,7 +248,7 @@ func TestMetricsOfAwaitedVotes(t *testing.T) {
 		p      ledger.Proposal
 		urgent float64
 	}{
-		{ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "a routine refresh", Seats: seats}, 0},
+		{ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "a share may have leaked", Seats: seats}, 1},
 		{ledger.Proposal{Kind: ledger.ProposeSet, Text: "more income", Changes: []ledger.Change{{Pool: "btc", Name: "rf", Value: "1500"}}}, 0},
 		{ledger.Proposal{Kind: ledger.ProposeSet, Text: "a lower cap", Changes: []ledger.Change{{Pool: "btc", Name: "cap_hour", Value: "100000"}}}, 1},
 		{ledger.Proposal{Kind: ledger.ProposeStop, Text: "a theft", Flag: ledger.FlagHalt}, 1},

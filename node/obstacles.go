@@ -100,7 +100,7 @@ func (n *backend) reportObstacles(ctx context.Context) {
 // obstacle, that is anything that makes it reject requests.
 func (n *backend) unable() string {
 	all := n.obstacles()
-	if i := slices.IndexFunc(all, func(o client.Obstacle) bool { return signers.Prevents(o, o.Chain) }); i >= 0 {
+	if i := slices.IndexFunc(all, func(o client.Obstacle) bool { return o.Cause != signers.Backup }); i >= 0 {
 		return signers.Describe(all[i])
 	}
 	return strings.Join(n.Status().NotReady, ", ")

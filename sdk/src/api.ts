@@ -3783,7 +3783,7 @@ export interface components {
             try: number;
         };
         Obstacle: {
-            /** @description One of offline, ledger, clock, custody, shares, journal, chain, limit and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish. */
+            /** @description One of offline, ledger, clock, custody, shares, journal, chain, limit, screening and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish. */
             cause: string;
             /** @description The chain whose payouts are affected. Absent if all are. */
             chain?: string;

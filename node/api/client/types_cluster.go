@@ -27,7 +27,7 @@ type Member struct {
 
 // Obstacle is a reason why a member cannot sign.
 type Obstacle struct {
-	Cause string `json:"cause" doc:"One of offline, ledger, clock, custody, shares, journal, chain, limit and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish."`
+	Cause string `json:"cause" doc:"One of offline, ledger, clock, custody, shares, journal, chain, limit, screening and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish."`
 	Chain string `json:"chain,omitempty" doc:"The chain whose payouts are affected. Absent if all are."`
 	Text  string `json:"text" doc:"A description for people. The member's own node gives more detail than the others."`
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,6 +59,13 @@ type screened struct {
 	ID        string `json:"id"`
 }
 
+// NoVerdict reports whether a reason of AskPayouts means that the service failed. It then fails for every payout.
+func NoVerdict(why string) bool {
+	return why == noAnswer || strings.HasPrefix(why, badAnswer)
+}
+
+const noAnswer, badAnswer = "screening does not answer", "screening answers "
+
 // ask returns why the service does not allow a transfer, or an empty string.
 func (s *Screening) ask(ctx context.Context, q screened) string {
 	body, err := json.Marshal(q)
@@ -71,7 +79,7 @@ func (s *Screening) ask(ctx context.Context, q screened) string {
 	r.Header.Set("Content-Type", "application/json")
 	resp, err := s.client.Do(r)
 	if err != nil {
-		return "screening does not answer" // the error may contain the URL, and with it a password
+		return noAnswer // the error may contain the URL, and with it a password
 	}
 	defer resp.Body.Close()
 	var a struct {
@@ -79,10 +87,10 @@ func (s *Screening) ask(ctx context.Context, q screened) string {
 		Reason string `json:"reason"`
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Sprintf("screening answers %d", resp.StatusCode)
+		return fmt.Sprint(badAnswer, resp.StatusCode)
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&a); err != nil {
-		return "screening answers what is no verdict"
+		return badAnswer + "what is no verdict"
 	}
 	if !a.Allow {
 		return "screening refuses: " + a.Reason

@@ -14,15 +14,16 @@ import (
 
 // These are the values of client.Obstacle.Cause.
 const (
-	Offline = "offline"
-	Ledger  = "ledger"
-	Clock   = "clock"
-	Custody = "custody"
-	Shares  = "shares"
-	Journal = "journal"
-	Chain   = "chain"
-	Limit   = "limit"
-	Backup  = "backup"
+	Offline   = "offline"
+	Ledger    = "ledger"
+	Clock     = "clock"
+	Custody   = "custody"
+	Shares    = "shares"
+	Journal   = "journal"
+	Chain     = "chain"
+	Limit     = "limit"
+	Screening = "screening"
+	Backup    = "backup"
 )
 
 // effect is what a member cannot do because of an obstacle. Each effect includes those before it.
@@ -39,15 +40,16 @@ var causes = map[string]struct {
 	effect effect
 	text   string
 }{
-	Offline: {noApproving, "it is offline"},
-	Ledger:  {noApproving, "its ledger is not current or not verified"},
-	Clock:   {noApproving, "its clock is wrong"},
-	Custody: {noApproving, "it disputes an attested custody balance"},
-	Shares:  {noApproving, "it has no usable key shares"},
-	Journal: {noSigning, "its journal is failing"},
-	Chain:   {noSigning, "it has no current view of the chain, or that view contradicts the ledger"},
-	Limit:   {noSigning, "it refuses a pending payout because of a limit or screening"},
-	Backup:  {noResharing, "it cannot write a backup"},
+	Offline:   {noApproving, "it is offline"},
+	Ledger:    {noApproving, "its ledger is not current or not verified"},
+	Clock:     {noApproving, "its clock is wrong"},
+	Custody:   {noApproving, "it disputes an attested custody balance"},
+	Shares:    {noApproving, "it has no usable key shares"},
+	Journal:   {noSigning, "its journal is failing"},
+	Chain:     {noSigning, "it has no current view of the chain, or that view contradicts the ledger"},
+	Limit:     {noSigning, "it refuses a pending payout because of a limit or screening"},
+	Screening: {noSigning, "its screening service is failing"},
+	Backup:    {noResharing, "it cannot write a backup"},
 }
 
 // Obstacle returns an obstacle with the standard text. chain is empty if it concerns all chains.
