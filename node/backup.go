@@ -60,9 +60,9 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 		return BackupHeader{}, err
 	}
 	defer ks.Close()
-	text, err := config.ReadText(dir)
+	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
 	if err != nil {
-		return BackupHeader{}, err
+		return BackupHeader{}, fmt.Errorf("read configuration: %w", err)
 	}
 	cfg, _ := config.Load(dir) // The key shares matter more than a mistake in the settings, which then name no journal.
 	settings, err := keeping.SettingsToBackUp(text, cfg.BackupTo.Journal, ks)

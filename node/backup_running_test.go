@@ -36,7 +36,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ks.Close()
-	text, err := config.ReadText(dir)
+	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
 	noError(t, err)
 	n := keeping.NewBackups(workertest.At(nil), dir, func() ([]byte, config.BackupTarget) { return text, config.BackupTarget{} }, key, ks)
 	serve := func(h http.Handler) (stop func()) {

@@ -130,9 +130,12 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d)
 func Load(dir string) (Config, error) { return LoadFile(dir+"/node.toml", dir) }
 
 // LoadFile reads the settings for the node in dir from a file with any name.
-func LoadFile(file, dir string) (Config, error) {
+func LoadFile(file, dir string) (Config, error) { return loadFile(file, dir, nil) }
+
+// loadFile is LoadFile with the argument edit of tomlfile.Read.
+func loadFile(file, dir string, edit func([]byte) ([]byte, error)) (Config, error) {
 	c := Config{API: defaultAPI}
-	if err := tomlfile.Read(file, &c, nil); err != nil {
+	if err := tomlfile.Read(file, &c, edit); err != nil {
 		return Config{}, fmt.Errorf("configuration: %w", err)
 	}
 	c.Dir = dir

@@ -104,12 +104,11 @@ func (n *Live) FollowListed(ctx context.Context, follow func(chain string)) {
 // list applies what votes have listed since its last call. A chain that gained an asset is restarted, as after a
 // reload.
 func (n *Live) list(v *ledger.State) error {
-	if unknown := n.cfg.listingUnknown(); unknown && !isCurrent(v) {
+	unknown := n.Config().listingUnknown()
+	if unknown && !isCurrent(v) {
 		return nil // Later entries may list more.
-	} else if unknown && v.Added == nil {
-		return os.Remove(n.cfg.listedFile())
 	}
-	if v.Added == nil || len(v.Chains) == len(n.listing.Chains) && len(v.Assets) == len(n.listing.Assets) {
+	if !unknown && (v.Added == nil || len(v.Chains) == len(n.listing.Chains) && len(v.Assets) == len(n.listing.Assets)) {
 		return nil // nothing is ever delisted
 	}
 	n.reloading.Lock()

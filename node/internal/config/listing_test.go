@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/adapters"
@@ -297,23 +298,6 @@ func TestNoVoteForANetworkWhoseKindIsUnconfirmed(t *testing.T) {
 	}
 }
 
-func TestRestoredNodeChecksItsLimitsAgainOnceItHasCaughtUp(t *testing.T) {
-	v := plantest.Running(t).State
-	n := &Live{cfg: Config{Dir: t.TempDir(), Limits: []policy.Limit{{Asset: "dai.eth", Single: "5"}}}}
-	if err := os.WriteFile(n.cfg.listedFile(), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, behind := range []time.Duration{time.Hour, 0} {
-		v.Millis = uint64(time.Now().Add(-behind).UnixMilli())
-		if err := n.list(v); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.cfg.validatePolicy(n.cfg.listingForRules(v.Genesis)); (err == nil) != (behind > 0) {
-			t.Errorf("%s behind, a limit on an unlisted asset gives %v", behind, err)
-		}
-	}
-}
-
 // One vote has listed a chain, and a later one its asset. A restored node has caught up with only the first.
 func TestRestoredNodeRestartsWhileItCatchesUp(t *testing.T) {
 	g, keys := plantest.Genesis(plantest.Start)
@@ -338,5 +322,27 @@ func TestRestoredNodeRestartsWhileItCatchesUp(t *testing.T) {
 	}
 	if err := c.Validate(g); err != nil {
 		t.Errorf("the node can neither reload nor start again: %v", err)
+	}
+}
+
+// A key rotation or a vote on fee limits sets Added without listing anything.
+func TestRestoredNodeLearnsItsListingAfterAKeyRotation(t *testing.T) {
+	g, keys := plantest.Genesis(plantest.Start)
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+	if err := os.WriteFile(c.listedFile(), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	v, err := ledger.NewState(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.Added, v.Millis = &ledger.Added{}, uint64(time.Now().UnixMilli())
+	n := &Live{cfg: c, chains: map[string]chains.Chain{}, lives: map[string]chan struct{}{}, listing: c.listing(g)}
+	if err := n.list(v); err != nil {
+		t.Fatal(err)
+	}
+	c.Limits = []policy.Limit{{Asset: "bitcoin", Single: "5"}}
+	if c.Validate(g) == nil {
+		t.Error("the node has caught up, but accepts a limit on a misspelled asset, which limits nothing")
 	}
 }

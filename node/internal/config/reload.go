@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/pelletier/go-toml/v2"
+
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/alert"
@@ -53,7 +55,7 @@ type Live struct {
 
 	mu        sync.RWMutex
 	cfg       Config
-	text      []byte // of node.toml, when cfg was loaded
+	text      []byte // a node.toml with the settings of cfg
 	chains    map[string]chains.Chain
 	screening *policy.Screening
 	alerts    *alert.Engine
@@ -63,7 +65,9 @@ type Live struct {
 // NewLive opens what a validated configuration describes, without contacting anything.
 func NewLive(c Config, g ledger.Genesis, users Users) (n *Live, err error) {
 	n = &Live{users: users, cfg: c, listing: c.listing(g), screening: policy.NewScreening(c.Screen), lives: map[string]chan struct{}{}}
-	n.text, _ = ReadText(c.Dir) // A program can run a node without that file, and then has no backups.
+	if n.text, err = textOf(c); err != nil {
+		return nil, err
+	}
 	if n.chains, err = OpenChains(c, g); err != nil {
 		return nil, err
 	}
@@ -78,20 +82,24 @@ func (n *Live) Config() Config {
 	return n.cfg
 }
 
-// Accepted returns the text of node.toml at the start or at the last successful reload, and its backup settings.
+// Accepted returns a node.toml with the settings of the start or of the last successful reload, and their backup_to.
 func (n *Live) Accepted() (text []byte, to BackupTarget) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	return n.text, BackupTarget(n.cfg.BackupTo)
 }
 
-// ReadText returns the text of node.toml in dir.
-func ReadText(dir string) ([]byte, error) {
-	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
-	if err != nil {
-		return nil, fmt.Errorf("read configuration: %w", err)
+// textOf returns a node.toml with exactly the given settings. That is the operator's file, with its comments, unless
+// it has been edited since they were loaded.
+func textOf(c Config) (text []byte, err error) {
+	onDisk, err := loadFile(filepath.Join(c.Dir, "node.toml"), c.Dir, func(b []byte) ([]byte, error) {
+		text = slices.Clone(b)
+		return b, nil
+	})
+	if err == nil && len(changedKeys(c, onDisk)) == 0 {
+		return text, nil
 	}
-	return text, nil
+	return toml.Marshal(c)
 }
 
 // Chains returns the current adapters by the name of their chain. The caller must not modify the map.
@@ -133,7 +141,7 @@ func (n *Live) reload(ctx context.Context) (r Reloaded, err error) {
 	if err != nil {
 		return r, err
 	}
-	text, err := ReadText(n.cfg.Dir)
+	text, err := textOf(cfg)
 	if err != nil {
 		return r, err
 	}

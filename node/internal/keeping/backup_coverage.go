@@ -291,7 +291,7 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 		return false, err
 	}
 	settings, err := b.settingsToBackUp()
-	if err != nil && to.On() {
+	if err != nil {
 		return false, err
 	}
 	sum := sha256.Sum256(settings)

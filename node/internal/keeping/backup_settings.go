@@ -1,7 +1,8 @@
 package keeping
 
 import (
-	"errors"
+	"strings"
+	"unicode"
 
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/tomlfile"
@@ -15,17 +16,31 @@ import (
 // While the text names another journal than the open one, the result names the open one. The new location may hold a
 // mere copy, which a recovery would take for a witness.
 func SettingsToBackUp(text []byte, journal string, ks *keystore.Keystore) ([]byte, error) {
-	if text == nil {
-		return nil, errors.New("the node was started without a node.toml")
-	}
 	open, err := datadir.ReadJournal(ks)
 	if err != nil || open.ID == "" || open.Location == journal {
 		return text, err
 	}
-	if text, err = tomlfile.Set(text, "backup_to", "journal", open.Location); err != nil {
-		return nil, err
+	set := func(text []byte) ([]byte, error) {
+		text, err := tomlfile.Set(text, "backup_to", "journal", open.Location)
+		if err != nil {
+			return nil, err
+		}
+		return tomlfile.Set(text, "backup_to", "journal_credentials", open.Credentials)
 	}
-	return tomlfile.Set(text, "backup_to", "journal_credentials", open.Credentials)
+	if changed, err := set(text); err == nil {
+		return changed, nil
+	}
+	// The file of a stopped node can be unreadable, which must not cost the key shares their backup.
+	const note = "# This file could not be read when the backup was made. Correct the lines that follow, and uncomment them.\n"
+	return set([]byte(note + "# " + strings.Join(strings.Split(strings.Map(printable, string(text)), "\n"), "\n# ") + "\n"))
+}
+
+// printable drops the characters that a comment cannot hold. strings.Map also replaces invalid UTF-8.
+func printable(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		return -1
+	}
+	return r
 }
 
 func (b *Backups) settingsToBackUp() ([]byte, error) {

@@ -90,7 +90,7 @@ func (b *Board) Hear(v *ledger.State, from ledger.MemberID, body []byte) error {
 		if _, known := causes[e.Cause]; !known || e.Cause == Offline {
 			e.Cause = Ledger
 		}
-		if e.Cause != Chain && e.Cause != Limit && e.Cause != Screening {
+		if e.Cause != Chain && e.Cause != Limit {
 			e.Chain = ""
 		}
 		_, listed := v.Chain(e.Chain)

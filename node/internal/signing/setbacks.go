@@ -98,8 +98,6 @@ func (s *setbacks) checked(b ledger.Batch, err error) {
 	}
 	r, failed := errors.AsType[*refusal](err)
 	switch {
-	case errors.Is(err, errNoVerdict):
-		s.refused[b.ID] = client.Obstacle{Cause: signers.Screening, Chain: b.Chain, Text: err.Error()}
 	case errors.Is(err, errPolicy):
 		s.refused[b.ID] = client.Obstacle{Cause: signers.Limit, Chain: b.Chain, Text: fmt.Sprintf("batch %d: %v", b.ID, err)}
 	case failed && r.check == checkFence: // The error may name an endpoint, so it stays in the log.

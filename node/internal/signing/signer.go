@@ -14,7 +14,6 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -242,9 +241,8 @@ func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 }
 
 var (
-	errGiveUp    = errors.New("attempt abandoned")
-	errPolicy    = errors.New("refusing to sign") // because of an outflow cap, a limit or screening
-	errNoVerdict = errors.New("refusing to sign without a verdict")
+	errGiveUp = errors.New("attempt abandoned")
+	errPolicy = errors.New("refusing to sign") // because of an outflow cap, a limit or screening
 )
 
 // refusal is the error of an attempt that failed one of this member's checks (spec: committee §5). Checks lists
@@ -285,9 +283,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		if why := w.Approver.unproven(v, j.Batch); why != "" {
 			return &refusal{checkSolvency, fmt.Errorf("refusing to sign: solvency check failed: %s", why)}
 		}
-		if why := w.Approver.refuses(ctx, v, j); policy.NoVerdict(why) {
-			return fmt.Errorf("%w: %s", errNoVerdict, why)
-		} else if why != "" {
+		if why := w.Approver.refuses(ctx, v, j); why != "" {
 			return fmt.Errorf("%w: %s", errPolicy, why)
 		}
 	}

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/keeping"
+	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+)
+
+const openJournalID = "0123456789abcdef0123456789abcdef"
+
+// backingUp is a node with key shares, automatic backups and an open journal.
+type backingUp struct {
+	t   *testing.T
+	g   ledger.Genesis
+	cfg Config
+	by  *age.X25519Identity
+}
+
+func newBackingUp(t *testing.T) backingUp {
+	d := newDeposit(t, false)
+	by, err := age.GenerateX25519Identity()
+	noError(t, err)
+	c := testConfig(d.Dirs[0])
+	c.BackupTo = config.BackupTo{Folder: t.TempDir(), Recipients: []string{by.Recipient().String()}, Journal: t.TempDir()}
+	noError(t, c.Save())
+	ks, _, err := datadir.OpenKeystore(c.Dir, []byte("p"), nil)
+	noError(t, err)
+	noError(t, datadir.SaveJournal(ks, datadir.Journal{ID: openJournalID, Location: c.BackupTo.Journal}), ks.Close())
+	c, err = LoadConfig(c.Dir)
+	noError(t, err)
+	return backingUp{t, d.Genesis, c, by}
+}
+
+// settle runs the backups of n until none is due, and restores the newest.
+func (b backingUp) settle(n *Node) (BackupHeader, Config) {
+	b.t.Helper()
+	stop := runBackups(b.t, n.backups)
+	workertest.Await(b.t, "a backup", func() bool {
+		wants, err := n.backups.Check(config.BackupTarget(b.cfg.BackupTo))
+		return !wants && err == nil
+	})
+	stop()
+	all, _ := filepath.Glob(filepath.Join(b.cfg.BackupTo.Folder, "*.backup"))
+	dir := filepath.Join(b.t.TempDir(), "restored")
+	h, err := Restore(all[len(all)-1], keybackup.WithDrawnPassphrase(RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
+	noError(b.t, err)
+	cfg, err := LoadConfig(dir)
+	noError(b.t, err)
+	return h, cfg
+}
+
+func runBackups(t *testing.T, b *keeping.Backups) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); b.Run(ctx) }()
+	return func() { cancel(); <-done }
+}
+
+// The operator has copied the journal and named the copy, but has not reloaded. The node still writes the original.
+func TestBackupNamesTheOpenJournalDespiteAnUnloadedEdit(t *testing.T) {
+	for _, when := range []string{"before a rewind", "while the start waits for the passphrase"} {
+		t.Run(when, func(t *testing.T) {
+			b := newBackingUp(t)
+			edited := b.cfg
+			edited.BackupTo.Journal = t.TempDir()
+			if when != "before a rewind" {
+				noError(t, edited.Save())
+			}
+			n, err := Open(b.cfg, b.g, []byte("p"), quietLog)
+			noError(t, err)
+			defer func() { noError(t, n.Close()) }()
+			if when == "before a rewind" {
+				b.settle(n)
+				noError(t, edited.Save())
+				n, err = n.reopen(b.g, quietLog)
+				noError(t, err)
+			}
+			if h, cfg := b.settle(n); h.Journal != openJournalID || cfg.BackupTo.Journal != b.cfg.BackupTo.Journal {
+				t.Errorf("the newest backup pairs the open journal's ID with %s, but the node writes %s", cfg.BackupTo.Journal, n.settings.Config().BackupTo.Journal)
+			}
+		})
+	}
+}
+
+func TestRejectedEditStaysOutOfBackupsAfterARewind(t *testing.T) {
+	b := newBackingUp(t)
+	n, err := Open(b.cfg, b.g, []byte("p"), quietLog)
+	noError(t, err)
+	defer func() { noError(t, n.Close()) }()
+	b.settle(n)
+	edited := b.cfg
+	edited.Limits = []policy.Limit{{Asset: "btc", Single: "plenty"}}
+	noError(t, edited.Save())
+	if _, err := n.settings.Reload(t.Context()); err == nil {
+		t.Fatal("the reload accepts the edit")
+	}
+	n, err = n.reopen(b.g, quietLog)
+	noError(t, err)
+	if _, cfg := b.settle(n); cfg.Validate(b.g) != nil {
+		t.Errorf("a node does not start from the newest backup: %v", cfg.Validate(b.g))
+	}
+}
+
+func TestBackupsWorkAfterARewindWithoutTheFile(t *testing.T) {
+	b := newBackingUp(t)
+	n, err := Open(b.cfg, b.g, []byte("p"), quietLog)
+	noError(t, err)
+	defer func() { noError(t, n.Close()) }()
+	file := filepath.Join(b.cfg.Dir, "node.toml")
+	noError(t, os.Rename(file, file+"~"))
+	n, err = n.reopen(b.g, quietLog)
+	noError(t, err, os.Rename(file+"~", file))
+	if _, err := n.backups.Check(config.BackupTarget(b.cfg.BackupTo)); err != nil {
+		t.Errorf("node.toml is back, but backups fail, which blocks every refresh: %v", err)
+	}
+}
+
+// An editor has saved a comment in Latin-1. The key shares need their backup whatever the file contains.
+func TestStoppedNodeBacksUpDespiteUnreadableSettings(t *testing.T) {
+	b := newBackingUp(t)
+	text, err := os.ReadFile(filepath.Join(b.cfg.Dir, "node.toml"))
+	noError(t, err, os.WriteFile(filepath.Join(b.cfg.Dir, "node.toml"), append(text, "# Z\xfcrich\n"...), 0o600))
+	file, dir := filepath.Join(t.TempDir(), "n1.backup"), filepath.Join(t.TempDir(), "restored")
+	_, err = Backup(b.cfg.Dir, file, []byte("p"), b.by.Recipient())
+	noError(t, err)
+	_, err = Restore(file, keybackup.WithDrawnPassphrase(RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
+	noError(t, err)
+	cfg, err := LoadConfig(dir)
+	noError(t, err)
+	if text, err = os.ReadFile(filepath.Join(dir, "node.toml")); err != nil || cfg.BackupTo.Journal != b.cfg.BackupTo.Journal || !strings.Contains(string(text), "# [[chain]]") {
+		t.Errorf("the restored file is (%v):\n%s", err, text)
+	}
+}
