@@ -46,6 +46,7 @@ func (n *backend) obstacles() (all []client.Obstacle) {
 	if err := n.app.journal.Err(); err != nil {
 		add(signers.Journal, "", journal.Public(err))
 	}
+	add(signers.Screening, "", n.settings.Screening().Failing())
 	if n.backups.Failing() {
 		add(signers.Backup, "", "no key refresh or committee change can finish")
 	}
@@ -100,7 +101,7 @@ func (n *backend) reportObstacles(ctx context.Context) {
 // obstacle, that is anything that makes it reject requests.
 func (n *backend) unable() string {
 	all := n.obstacles()
-	if i := slices.IndexFunc(all, func(o client.Obstacle) bool { return o.Cause != signers.Backup }); i >= 0 {
+	if i := slices.IndexFunc(all, func(o client.Obstacle) bool { return signers.Prevents(o, o.Chain) }); i >= 0 {
 		return signers.Describe(all[i])
 	}
 	return strings.Join(n.Status().NotReady, ", ")

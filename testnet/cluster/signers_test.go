@@ -50,6 +50,7 @@ func membersThatCannotSign(t *testing.T, _ func()) {
 	n.withoutJournals()
 	n.withoutChain()
 	n.withWrongClock()
+	n.withoutScreening()
 	n.withLimits()
 	n.afterFlawedRecovery()
 	noSecrets(t, n.dir)
@@ -185,6 +186,24 @@ func (n *signerNet) withWrongClock() {
 		n.must(os.Remove(file))
 		n.allReport(1)
 	}
+}
+
+// withoutScreening has one member's service fail on a payout, which the others then sign.
+func (n *signerNet) withoutScreening() {
+	var repaired atomic.Bool
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !repaired.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		_, _ = fmt.Fprint(w, `{"allow":true}`)
+	}))
+	defer service.Close()
+	n.configure(1, func(c *node.Config) { c.Screen = service.URL })
+	n.pays(3)
+	n.allReport(0, "node-2 screening")
+	repaired.Store(true)
+	n.allReport(1)
+	n.configure(1, func(c *node.Config) { c.Screen = "" })
 }
 
 // withLimits has two members refuse a payout on Bitcoin, which delays no other, and one on Ethereum, which does.

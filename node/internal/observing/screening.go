@@ -20,6 +20,7 @@ func (n *Observer) Screen(ctx context.Context, screening func() *policy.Screenin
 	for worker.Sleep(ctx, screenEvery) {
 		if by := screening(); by != nil {
 			by.AskInflows(ctx, n.uncountedDeposits())
+			by.Recheck(ctx)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 
 const (
 	screenTimeout = 5 * time.Second
+	recheckEvery  = 10 * time.Second
 	// maxLetIn bounds the number of remembered verdicts.
 	maxLetIn = 100_000
 	// spareVerdicts is how many verdicts on deposits are kept beyond the number that is pending. AllowedInflows
@@ -40,6 +40,10 @@ type Screening struct {
 	mu  sync.Mutex
 	in  map[string]bool // allowed deposits, by ID
 	out map[string]bool // allowed payouts, by outflow and binding
+
+	failure  string // see Failing
+	failed   screened
+	failedAt time.Time
 }
 
 // NewScreening returns a client of the service at url, or nil if url is empty.
@@ -59,27 +63,55 @@ type screened struct {
 	ID        string `json:"id"`
 }
 
-// NoVerdict reports whether a reason of AskPayouts means that the service failed. It then fails for every payout.
-func NoVerdict(why string) bool {
-	return why == noAnswer || strings.HasPrefix(why, badAnswer)
+// Failing returns why the service has given no verdict since it failed on a payout, or an empty string.
+func (s *Screening) Failing() string {
+	if s == nil {
+		return ""
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failure
 }
 
-const noAnswer, badAnswer = "screening does not answer", "screening answers "
+// Recheck repeats the question on which the service failed. Other members may have signed that payout, and then nothing
+// else would show that the service works again.
+func (s *Screening) Recheck(ctx context.Context) {
+	s.mu.Lock()
+	q, due := s.failed, s.failure != "" && time.Since(s.failedAt) >= recheckEvery
+	s.mu.Unlock()
+	if due {
+		s.ask(ctx, q)
+	}
+}
 
-// ask returns why the service does not allow a transfer, or an empty string.
+// ask returns why the service does not allow a transfer, or an empty string. A failure on a deposit does not make the
+// service count as failing, because anybody can send one.
 func (s *Screening) ask(ctx context.Context, q screened) string {
+	why, works := s.query(ctx, q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if works {
+		s.failure = ""
+	} else if q.Direction == "out" && ctx.Err() == nil {
+		s.failure, s.failed, s.failedAt = why, q, time.Now()
+	}
+	return why
+}
+
+// query is one request of ask. works is true if the service gave a verdict, or rejected only this question.
+func (s *Screening) query(ctx context.Context, q screened) (why string, works bool) {
 	body, err := json.Marshal(q)
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url, bytes.NewReader(body))
 	if err != nil {
-		return secret.Hide(err).Error()
+		return secret.Hide(err).Error(), false
 	}
 	r.Header.Set("Content-Type", "application/json")
 	resp, err := s.client.Do(r)
 	if err != nil {
-		return noAnswer // the error may contain the URL, and with it a password
+		return "screening does not answer", false // the error may contain the URL, and with it a password
 	}
 	defer resp.Body.Close()
 	var a struct {
@@ -87,15 +119,15 @@ func (s *Screening) ask(ctx context.Context, q screened) string {
 		Reason string `json:"reason"`
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Sprint(badAnswer, resp.StatusCode)
+		return fmt.Sprintf("screening answers %d", resp.StatusCode), resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusUnprocessableEntity
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&a); err != nil {
-		return badAnswer + "what is no verdict"
+		return "screening answers what is no verdict", false
 	}
 	if !a.Allow {
-		return "screening refuses: " + a.Reason
+		return "screening refuses: " + a.Reason, true
 	}
-	return ""
+	return "", true
 }
 
 // AllowedInflows returns the IDs of the allowed deposits, or nil if nothing is screened.

@@ -67,8 +67,10 @@ func Prevents(o client.Obstacle, chain string) bool {
 }
 
 // BlocksResharing reports whether an obstacle keeps a member from finishing a key generation or resharing. Missing key
-// shares do not, because a resharing replaces them.
-func BlocksResharing(o client.Obstacle) bool { return o.Chain == "" && o.Cause != Shares }
+// shares do not, because a resharing replaces them, and screening concerns only payouts.
+func BlocksResharing(o client.Obstacle) bool {
+	return o.Chain == "" && o.Cause != Shares && o.Cause != Screening
+}
 
 // Assessment is what one node knows about the members' ability to sign.
 type Assessment struct {

@@ -34,6 +34,7 @@ func TestSpareSignersOfEachChain(t *testing.T) {
 		{Obstacle(Chain, "btc"), Obstacle(Limit, "eth"), 0, 0},
 		{Obstacle(Journal, ""), Obstacle(Limit, "eth"), 0, -1},
 		{Obstacle(Limit, "btc"), Obstacle(Limit, "btc"), 1, 1},
+		{Obstacle(Screening, ""), Obstacle(Screening, ""), -1, -1},
 		{Obstacle(Backup, ""), Obstacle(Backup, ""), 1, 1},
 	} {
 		a := Assess(v, nil, map[ledger.MemberID][]client.Obstacle{m[0]: {c.first}, m[1]: {c.second}})

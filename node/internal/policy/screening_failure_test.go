@@ -1,0 +1,49 @@
+package policy
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+func TestServiceIsFailingUntilItsNextVerdict(t *testing.T) {
+	c, b := plantest.Paying(t)
+	var status atomic.Int32
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(int(status.Load()))
+		fmt.Fprint(w, `{"allow":false}`)
+	}))
+	defer service.Close()
+	s := NewScreening(service.URL)
+	payout := func() {
+		if s.AskPayouts(t.Context(), c.State, b) == "" {
+			t.Error("the payout is allowed")
+		}
+	}
+	recheck := func() {
+		s.failedAt = time.Time{}
+		s.Recheck(t.Context())
+	}
+	for i, step := range []struct {
+		status  int32
+		do      func()
+		failing bool
+	}{
+		{http.StatusOK, payout, false},
+		{http.StatusUnprocessableEntity, payout, false},
+		{http.StatusBadGateway, func() { s.ask(t.Context(), screened{Direction: "in"}) }, false},
+		{http.StatusBadGateway, payout, true},
+		{http.StatusBadGateway, recheck, true},
+		{http.StatusOK, recheck, false},
+	} {
+		status.Store(step.status)
+		if step.do(); (s.Failing() != "") != step.failing {
+			t.Errorf("after step %d, the failure is %q", i, s.Failing())
+		}
+	}
+}
