@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
@@ -63,6 +64,9 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
 	if err != nil {
 		return BackupHeader{}, fmt.Errorf("read configuration: %w", err)
+	}
+	if plain, err := typed.File(text); err == nil { // A running node reads the file this way too.
+		text = plain
 	}
 	cfg, _ := config.Load(dir) // The key shares matter more than a mistake in the settings, which then name no journal.
 	settings, err := keeping.SettingsToBackUp(text, cfg.BackupTo.Journal, ks)

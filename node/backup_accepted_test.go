@@ -142,3 +142,37 @@ func TestStoppedNodeBacksUpDespiteUnreadableSettings(t *testing.T) {
 		t.Errorf("the restored file is (%v):\n%s", err, text)
 	}
 }
+
+// Nobody edits node.toml between the backup of the stopped node and its start.
+func TestBackupOfAStoppedNodeIsCurrentAfterItsStart(t *testing.T) {
+	for _, how := range []string{"plain", "byte-order mark", "log-format flag"} {
+		t.Run(how, func(t *testing.T) {
+			b := newBackingUp(t)
+			file := filepath.Join(b.cfg.Dir, "node.toml")
+			text, err := os.ReadFile(file)
+			noError(t, err)
+			if how == "byte-order mark" {
+				text = append([]byte("\xef\xbb\xbf"), text...)
+			}
+			noError(t, os.WriteFile(file, append(text, "# Ask before raising a limit.\n"...), 0o600))
+			_, err = Backup(b.cfg.Dir, filepath.Join(t.TempDir(), "n1.backup"), []byte("p"), b.by.Recipient())
+			noError(t, err)
+			cfg, err := LoadConfig(b.cfg.Dir)
+			noError(t, err)
+			if how == "log-format flag" {
+				cfg.LogFormat = "json" // as coffer node start --log-format json does
+			}
+			n, err := Open(cfg, b.g, []byte("p"), quietLog)
+			noError(t, err)
+			defer func() { noError(t, n.Close()) }()
+			_, err = n.backups.Check(config.BackupTarget(cfg.BackupTo))
+			noError(t, err)
+			if changed, _ := n.backups.Outdated(); changed {
+				t.Errorf("the file is unchanged, but the node says: %s", n.backups.Advice())
+			}
+			if accepted, _ := n.settings.Accepted(); !strings.Contains(string(accepted), "# Ask before") {
+				t.Error("the backups of the running node do not hold the operator's file")
+			}
+		})
+	}
+}

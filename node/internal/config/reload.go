@@ -96,6 +96,7 @@ func textOf(c Config) (text []byte, err error) {
 		text = slices.Clone(b)
 		return b, nil
 	})
+	onDisk.LogFormat = c.LogFormat // A flag can override it.
 	if err == nil && len(changedKeys(c, onDisk)) == 0 {
 		return text, nil
 	}

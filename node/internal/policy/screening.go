@@ -2,6 +2,7 @@ package policy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,9 +42,9 @@ type Screening struct {
 	in  map[string]bool // allowed deposits, by ID
 	out map[string]bool // allowed payouts, by outflow and binding
 
-	failure  string // see Failing
-	failed   screened
-	failedAt time.Time
+	failure          string   // see Failing
+	answered, failed screened // the last questions about payouts with each result
+	failedAt         time.Time
 }
 
 // NewScreening returns a client of the service at url, or nil if url is empty.
@@ -63,7 +64,7 @@ type screened struct {
 	ID        string `json:"id"`
 }
 
-// Failing returns why the service has given no verdict since it failed on a payout, or an empty string.
+// Failing returns why the service gave no verdict on the last payout, or an empty string.
 func (s *Screening) Failing() string {
 	if s == nil {
 		return ""
@@ -73,26 +74,29 @@ func (s *Screening) Failing() string {
 	return s.failure
 }
 
-// Recheck repeats the question on which the service failed. Other members may have signed that payout, and then nothing
-// else would show that the service works again.
+// Recheck tests a failing service, because after other members have signed the payout, nothing else would show that it
+// works again. It repeats the last question that got a verdict, if there is one, since the service may fail only on an
+// unusual payout.
 func (s *Screening) Recheck(ctx context.Context) {
 	s.mu.Lock()
-	q, due := s.failed, s.failure != "" && time.Since(s.failedAt) >= recheckEvery
+	q, due := cmp.Or(s.answered, s.failed), s.failure != "" && time.Since(s.failedAt) >= recheckEvery
 	s.mu.Unlock()
 	if due {
 		s.ask(ctx, q)
 	}
 }
 
-// ask returns why the service does not allow a transfer, or an empty string. A failure on a deposit does not make the
-// service count as failing, because anybody can send one.
+// ask returns why the service does not allow a transfer, or an empty string. Only payouts decide whether the service
+// counts as failing, because anybody can send a deposit.
 func (s *Screening) ask(ctx context.Context, q screened) string {
 	why, works := s.query(ctx, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if works {
-		s.failure = ""
-	} else if q.Direction == "out" && ctx.Err() == nil {
+	switch {
+	case q.Direction != "out" || ctx.Err() != nil:
+	case works:
+		s.failure, s.answered = "", q
+	default:
 		s.failure, s.failed, s.failedAt = why, q, time.Now()
 	}
 	return why

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -14,7 +15,12 @@ import (
 func TestServiceIsFailingUntilItsNextVerdict(t *testing.T) {
 	c, b := plantest.Paying(t)
 	var status atomic.Int32
-	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var q screened
+		if json.NewDecoder(r.Body).Decode(&q) != nil || q.Address == "unusual" {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
 		w.WriteHeader(int(status.Load()))
 		fmt.Fprint(w, `{"allow":false}`)
 	}))
@@ -25,6 +31,7 @@ func TestServiceIsFailingUntilItsNextVerdict(t *testing.T) {
 			t.Error("the payout is allowed")
 		}
 	}
+	deposit := func() { s.ask(t.Context(), screened{Direction: "in"}) }
 	recheck := func() {
 		s.failedAt = time.Time{}
 		s.Recheck(t.Context())
@@ -36,9 +43,12 @@ func TestServiceIsFailingUntilItsNextVerdict(t *testing.T) {
 	}{
 		{http.StatusOK, payout, false},
 		{http.StatusUnprocessableEntity, payout, false},
-		{http.StatusBadGateway, func() { s.ask(t.Context(), screened{Direction: "in"}) }, false},
+		{http.StatusBadGateway, deposit, false},
 		{http.StatusBadGateway, payout, true},
 		{http.StatusBadGateway, recheck, true},
+		{http.StatusOK, deposit, true},
+		{http.StatusOK, recheck, false},
+		{http.StatusOK, func() { s.ask(t.Context(), screened{Direction: "out", Address: "unusual"}) }, true},
 		{http.StatusOK, recheck, false},
 	} {
 		status.Store(step.status)
