@@ -26,7 +26,7 @@ func TestReleased(t *testing.T) {
 	for _, x := range []read{
 		{alerts, "webhook", "Alert", "json"},
 		{screening, "question to the screening service", "screened", "json"},
-		{screening, "answer of the screening service", "ask.a", "json"},
+		{screening, "answer of the screening service", "query.a", "json"},
 		{venues, "answer of a price server", "server.a", "json"},
 	} {
 		if err := x.in.Type(f, x.subject, x.name, x.encoding); err != nil {

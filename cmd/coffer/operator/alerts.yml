@@ -162,14 +162,14 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: 'No member is spare on {{ or $labels.chain "any chain" }}, so one more failure stops payouts there.'
+          summary: "No member is spare on {{ or $labels.chain `any chain` }}, so one more failure stops payouts there."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
       # This rule waits for four of the last ten minutes, because a member that flaps would reset a "for" duration.
       - alert: NoSpareSigner
         expr: coffer_chain_members_spare < 0 and count_over_time((coffer_chain_members_spare < 0)[10m:15s]) > 16
         labels: {severity: page}
         annotations:
-          summary: 'Too few members are able to sign, so payouts have stopped on {{ or $labels.chain "every chain" }}.'
+          summary: "Too few members are able to sign, so payouts have stopped on {{ or $labels.chain `every chain` }}."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
       - alert: MemberSilent
         expr: coffer_member_last_heard_seconds > 60
