@@ -149,12 +149,29 @@ test('a receipt is read in every form that the command line reads or saves', asy
     'a truncated link before the text': (text, link) => `${link.slice(0, 80)}\n\n${text}`,
     'plain text': text => `\ufeff${text}\n`.replaceAll('\n', '\r\n'),
     'plain text that was pasted into one line': text => text.replaceAll('\n', ' '),
+    'a quoted link': (_, link) => `> > ${link.replace(/.{61}/g, '$&\n> > ')}`,
+    'quoted text with wrapped lines': text => text.replace(/.{30}/g, '$&\n').replace(/^/gm, '> '),
+    'a quoted-printable link': (_, link) => link.replace(/.{75}/g, '$&=\r\n'),
+    'a quoted-printable link in one line': (_, link) => link.replace(/.{75}/g, '$&= '),
+    'quoted-printable text': text => text.replaceAll(': ', ':=C2=A0').replaceAll('\n', '=20\r\n'),
+    'an encoded link': (_, link) => link.replace('#', '%23'),
+    'a link in two redirects': (_, link) =>
+      `https://a.example/?url=${encodeURIComponent(`https://b.example/?u=${encodeURIComponent(link)}&v=1`)}&data=05`,
+    'an email in base64': (_, link) => `Content-Transfer-Encoding: base64\n\n${btoa(`Hello\n${link}\n`).replace(/.{76}/g, '$&\r\n')}`,
+    'text in HTML': text => `<div dir="ltr">&gt; ${text.replaceAll(' ', '&nbsp;').replaceAll('\n', '<br>&gt; ')}</div>`,
+    'a link in HTML': (_, link) => `<a href="${link}">My loan</a>`,
+    'indented text without empty lines': text => text.replace('\n\n', '\n').replace(/.+/g, '    $&  '),
+    'text from a word processor': text => text.replaceAll(' ', '\u00a0').replaceAll('-', '\u2011').replaceAll('\n', '\n\n'),
+    'text in lowercase with fewer zeros': text => text.toLowerCase().replace('0.50000000', '0.5'),
+    'the same receipt twice': (text, link) => `${link} ${text} ${link}`,
   }
   for (const [name, form] of Object.entries(forms))
     await t.test(name, () => {
       for (const { text } of receipts) assert.equal(parseReceipt(c, form(text, receiptLink('http://127.0.0.1', { text }))).text, text)
     })
   assert.throws(() => parseReceipt(c, receipt.text.replace(to, stranger)), { code: 'MALFORMED' })
+  assert.throws(() => parseReceipt(c, receipt.text.replace('Auto-return: yes', 'Auto-return: no')), { code: 'MALFORMED' })
+  assert.throws(() => parseReceipt(c, `${receiptLink('', receipt)}\n${receipts[0]!.text}`), /several loans/)
 })
 
 test('a saved receipt has the title that makes the command line check its addresses', async t => {

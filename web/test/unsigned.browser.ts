@@ -140,6 +140,22 @@ test('a receipt restores a loan that the ledger does not have, and late collater
   await done()
 })
 
+test('a receipt that was forwarded by email opens from the search field', async () => {
+  const receipt = await prepareUnsignedLoan(c, asked)
+  await openUnsignedLoan(c, receipt)
+  const { page, done } = await visitFresh(`${origin}/#/`)
+  for (const form of [receiptLink(origin, receipt).replace('#', '%23'), receipt.text]) {
+    await page.goto(`${origin}/#/`)
+    await page.getByRole('searchbox').focus()
+    await page.keyboard.insertText(form.replace(/.{40}/g, '$&=\n').replace(/^/gm, '> '))
+    await page.keyboard.press('Enter')
+    await slip(page).waitFor()
+    assert.equal(parseReceipt(c, page.url()).account, receipt.account)
+    await page.getByRole('searchbox').clear()
+  }
+  await done()
+})
+
 test('neither a node nor an edited link can change the terms that are shown', async () => {
   const receipt = await prepareUnsignedLoan(c, asked)
   const other = await prepareUnsignedLoan(c, { ...asked, to: ethereumKey().address })

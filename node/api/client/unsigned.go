@@ -1,16 +1,11 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/url"
-	"regexp"
-	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -68,38 +63,6 @@ func (c *Client) SubmitUnsigned(ctx context.Context, a Action) (*Account, error)
 	return c.Account(ctx, id)
 }
 
-const receiptRoute = "#/receipt/"
-
-var (
-	receiptLink = regexp.MustCompile(receiptRoute + `([\w-]+)`)
-	receiptText = regexp.MustCompile(`(?s)[^\n]+\n\nAction: Open loan\n.*?\nExpires: [-\d:T]+Z`)
-)
-
-// ReceiptLink returns the address of the node's page for an unsigned loan. The link contains the whole text.
-func (c *Client) ReceiptLink(a Action) string {
-	page := ""
-	if u, err := url.Parse(c.base); err == nil {
-		u.User = nil
-		page = u.String()
-	}
-	return page + "/" + receiptRoute + base64.RawURLEncoding.EncodeToString([]byte(a.Text))
-}
-
-// ReadReceipt verifies the receipt whose link or text a document contains. The link may be wrapped over several
-// lines, and its host is never contacted.
-func (c *Client) ReadReceipt(ctx context.Context, document string) (Action, error) {
-	text := receiptText.FindString(strings.ReplaceAll(document, "\r", ""))
-	if link := receiptLink.FindStringSubmatch(strings.Join(strings.Fields(document), "")); link != nil {
-		// Words after the link decode to bytes after the text. A damaged text does not match its account ID.
-		decoded, _ := base64.RawURLEncoding.DecodeString(link[1])
-		text = cmp.Or(receiptText.FindString(string(decoded)), text, string(decoded))
-	}
-	if text == "" {
-		return Action{}, ErrNoReceipt
-	}
-	return c.verifyReceipt(ctx, text)
-}
-
 // IsUnsignedLoan reports whether the account is that of a loan that was opened without a signature.
 func (a *Account) IsUnsignedLoan() bool { return a.Loan != nil && a.Loan.Receipt != "" }
 
@@ -138,25 +101,4 @@ func (l *Loan) hasTerms(t address.Command) bool {
 	return l.CollateralPool == t.CollateralPool && l.Collateral == t.Collateral.Units && l.Pool == t.Pool && l.Amount == t.Amount.Units &&
 		l.MaxFee == t.MaxFee.Units && l.To == t.To.String() && l.RefundTo == t.RefundTo.String() &&
 		r != nil && r.Collateral.To == l.RefundTo && (r.Overpayment == nil || r.Overpayment.To == t.OverpaymentTo.String())
-}
-
-func (c *Client) verifyReceipt(ctx context.Context, text string) (Action, error) {
-	g, err := c.Grammar(ctx)
-	if err != nil {
-		return Action{}, err
-	}
-	cl, err := c.Cluster(ctx)
-	if err != nil {
-		return Action{}, err
-	}
-	cmd, err := g.Parse(text)
-	switch {
-	case cmd != nil && cmd.Cluster != cl.Cluster:
-		return Action{}, fmt.Errorf("the receipt is for cluster %s, but the node belongs to %s", cmd.Cluster, cl.Cluster)
-	case err != nil:
-		return Action{}, fmt.Errorf("the receipt is incomplete, was changed, or is for another cluster: %w", err)
-	case !cmd.Unsigned:
-		return Action{}, errors.New("the receipt is not that of an unsigned loan")
-	}
-	return Action{Command: *cmd, Text: text, ID: TextID(text), grammar: g}, nil
 }

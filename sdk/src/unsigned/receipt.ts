@@ -3,6 +3,7 @@ import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { payee } from '../address.js'
 import { CofferError } from '../codes.js'
 import { type Fields, type Grammar, parse, render, textId } from '../text.js'
+import { type FoundTerms, findTerms } from './find.js'
 
 /** Amounts are decimal strings in whole coins, and addresses are in CAIP-10 form. The return is always automatic. */
 export interface UnsignedTerms extends Omit<Fields['Open loan'], 'autoReturn'> {
@@ -78,21 +79,53 @@ export function receiptLink(origin: string, { text }: Pick<Receipt, 'text'>): st
   return `${origin.replace(/\/+$/, '')}/#/receipt/${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`
 }
 
-/** Reads and verifies the receipt whose link or text a document contains. The link may be wrapped over lines. The rest is ignored. */
+/**
+ * Reads and verifies the receipt whose link or text a document contains. The document may have been wrapped, quoted or encoded
+ * by a mail program, or retyped. One intact copy is enough, but receipts of several loans are an error.
+ */
 export function parseReceipt(c: Cluster, saved: string): Receipt {
-  const text = textIn(c, decodeLink(saved)) ?? textIn(c, saved) ?? invalid('it contains no complete link to a loan')
+  let receipt: Receipt | undefined
+  let damage: unknown
+  for (const found of findTerms(saved)) {
+    let next: Receipt
+    try {
+      next = verifyTerms(c, found)
+    } catch (error) {
+      damage ??= error
+      continue
+    }
+    if (receipt && receipt.account !== next.account) invalid('it has the receipts of several loans, so open one at a time')
+    receipt = next
+  }
+  if (!receipt && damage) throw damage
+  return receipt ?? invalid('it contains no complete link to a loan')
+}
+
+/** Restores the ledger's spelling of terms, and verifies that their account ID commits to it. */
+function verifyTerms(c: Cluster, found: FoundTerms): Receipt {
+  const lower = (label: keyof FoundTerms): string => found[label].toLowerCase()
+  const amount = (label: keyof FoundTerms, pool: string): string =>
+    found[label].toUpperCase().replace(new RegExp(`${c.grammar.pools[pool]?.symbol}$`), '')
+  const address = (label: keyof FoundTerms): string => (lower(label).startsWith('eip155:') ? payee(lower(label)) : found[label])
+  if (lower('Cluster') !== c.pin.cluster) throw new CofferError('WRONG_CLUSTER', 'the receipt belongs to another cluster')
+  const [pool, collateralPool] = [lower('Pool'), lower('Collateral pool')]
+  let text = ''
+  try {
+    text = makeReceipt(c, {
+      collateral: amount('Collateral', collateralPool),
+      collateralPool,
+      amount: amount('Amount', pool),
+      pool,
+      to: address('To'),
+      maxFee: amount('Max fee', pool),
+      refundTo: address('Refund to'),
+      ...(lower('Overpayment to') !== 'none' && { overpaymentTo: address('Overpayment to') }),
+      salt: lower('Salt'),
+      expires: new Date(found.Expires.toUpperCase()),
+    }).text
+  } catch {
+    // The error is dropped, because it would quote what a stranger wrote.
+  }
+  if (lower('Auto-return') !== 'yes' || !text.includes(`\nAccount: ${lower('Account')}\n`)) invalid('it was changed or damaged')
   return verifyReceipt(c, text)
-}
-
-/** Decodes a document's first link to a receipt. Words after the link become bytes after the text. */
-function decodeLink(saved: string): string {
-  const encoded = /#\/receipt\/([\w-]{1,4096})/.exec(saved.replace(/\s/g, ''))?.[1] ?? ''
-  const whole = encoded.length % 4 === 1 ? encoded.slice(0, -1) : encoded
-  return new TextDecoder().decode(Uint8Array.from(atob(whole.replaceAll('-', '+').replaceAll('_', '/')), byte => byte.charCodeAt(0)))
-}
-
-/** Finds the text of a loan and restores its line breaks, which an input field replaces with spaces. */
-function textIn({ grammar: { brand } }: Cluster, saved: string): string | undefined {
-  const match = /( asks you [a-z ]{1,64}) (Action: Open loan .{1,2048}? Expires: [-\d:T]+Z)/.exec(saved.replace(/\s+/g, ' '))
-  return match ? `${brand}${match[1]}\n\n${match[2]!.replace(/ (?=[A-Z][a-z -]+: )/g, '\n')}` : undefined
 }

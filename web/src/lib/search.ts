@@ -1,12 +1,13 @@
 import { type Coffer, read } from 'coffer-sdk'
 import { confirmedRead } from 'coffer-sdk/confirm.ts'
+import { mentionsReceipt } from 'coffer-sdk/unsigned/find.ts'
 import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import type { Schemas } from './types.ts'
 import { receiptPage, verifiedPage } from './unsigned.ts'
 
 /** The page that shows the first result for a query, if there is one. */
 export async function search(c: Coffer, q: string): Promise<string | undefined> {
-  if (/#\/receipt\/|Action:Openloan/.test(q.replace(/\s/g, ''))) return receiptPage(parseReceipt(c, q))
+  if (mentionsReceipt(q)) return receiptPage(parseReceipt(c, q))
   const page = await confirmedPage(c, q)
   const id = page?.match(/^#\/account\/([0-9a-f]{32})$/)?.[1]
   // If this reading fails, the account's page still links to the loan.
