@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/config"
@@ -46,7 +47,7 @@ var (
 // whoever holds a recipient's key. The keystore's passphrase opens the keystore and
 // nothing else.
 func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHeader, error) {
-	if err := keybackup.MayWrite(path); err != nil {
+	if err := userfile.New.Check(path); err != nil {
 		return BackupHeader{}, err
 	}
 	if runs(dir) {

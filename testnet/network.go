@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -312,7 +313,9 @@ func (n *Network) initNodes(fresh bool, members []ledger.MemberID) error {
 	var b [24]byte
 	rand.Read(b[:])
 	pass := hex.EncodeToString(b[:])
-	if err := os.WriteFile(filepath.Join(n.Dir, passphraseFile), []byte(pass+"\n"), 0o600); err != nil {
+	if err := userfile.Write(filepath.Join(n.Dir, passphraseFile), []byte(pass+"\n"), userfile.Unused); errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%s has a passphrase file but no complete testnet, and the file will not be overwritten: use a new directory", n.Dir)
+	} else if err != nil {
 		return err
 	}
 	create := n.Init

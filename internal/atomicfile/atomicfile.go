@@ -4,6 +4,7 @@ package atomicfile
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -25,23 +26,53 @@ func Write(path string, data []byte) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return os.WriteFile(path, data, 0o600)
 	}
-	path = resolve(path)
+	return write(resolve(path), Rename, func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	})
+}
+
+// Create makes a new file that only its owner may read, with the content that fill writes. The file gets its name only
+// once it is complete. If that name is taken, the error wraps fs.ErrExist.
+func Create(path string, fill func(*os.File) error) error { return write(path, link, fill) }
+
+// write fills a temporary file, and has place give it its name.
+func write(path string, place func(from, to string) error, fill func(*os.File) error) error {
 	dir, prefix := filepath.Dir(path), "."+filepath.Base(path)+".new-"
 	removeAbandoned(dir, prefix)
 	f, err := os.CreateTemp(dir, prefix)
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err == nil {
+	if err = fill(f); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = Rename(f.Name(), path)
+		err = place(f.Name(), path)
 	}
 	if err != nil {
 		_ = os.Remove(f.Name()) // It is gone already if only the directory could not be synced.
 	}
 	return err
+}
+
+// link is Rename, but replaces no file. It also works on removable drives and network shares without hard links.
+func link(from, to string) error {
+	switch err := os.Link(from, to); {
+	case err == nil:
+		_ = os.Remove(from) // A later write removes it too.
+		return SyncDir(filepath.Dir(to))
+	case errors.Is(err, fs.ErrExist):
+		return err
+	}
+	f, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // An empty file reserves the name.
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f.Close(), os.Rename(from, to)); err != nil {
+		return errors.Join(err, os.Remove(to))
+	}
+	return SyncDir(filepath.Dir(to))
 }
 
 // resolve follows symbolic links, also to a target that does not exist yet.

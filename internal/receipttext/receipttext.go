@@ -67,7 +67,7 @@ func find(document string, encodings int) (found []Terms) {
 // Mentions reports whether a document has at least the beginning of a loan's text or link.
 func Mentions(document string) bool {
 	text := plain(document)
-	return strings.Contains(text, "#/receipt/") || action.MatchString(text)
+	return strings.Contains(text, "#/receipt/") || action.MatchString(text) || len(Find(document)) > 0
 }
 
 // plain undoes the encodings of mail, URLs and HTML, and removes all spacing and quoting.

@@ -1,5 +1,5 @@
-// Package userfile reads files that people write or pass to a command. It limits their size, and its
-// errors never quote their contents, which may include a secret.
+// Package userfile reads and writes the files that people name to a command. It limits the size of what it reads,
+// and replaces no file by mistake. Its errors never quote a file's contents, which may include a secret.
 package userfile
 
 import (

@@ -6,17 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/bounded"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/internal/webhook"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
@@ -260,16 +258,14 @@ func (h Hook) post(ctx context.Context, key []byte, id string, body []byte) erro
 	return nil
 }
 
+var hookStateFile = userfile.State[hookState]("a state file of coffer hook", "through", "place")
+
 func loadHook(file string) (st hookState, err error) {
-	b, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return st, nil
+	if err = hookStateFile.Load(file, &st); err == nil && st.Place < 0 {
+		err = fmt.Errorf("%s is damaged, and without it events could be repeated or lost", file)
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &st)
-	}
-	if err != nil || st.Place < 0 {
-		return st, fmt.Errorf("read webhook state file %s: %w", file, errors.Join(err, errors.New("without this file, events could be repeated or lost")))
+	if err != nil {
+		return st, fmt.Errorf("read the webhook's state file: %w", err)
 	}
 	return st, nil
 }
@@ -280,7 +276,7 @@ func (st *hookState) save(file string) error {
 	if err != nil {
 		return fmt.Errorf("encode webhook state: %w", err)
 	}
-	if err := atomicfile.Write(file, append(b, '\n')); err != nil {
+	if err := userfile.Write(file, append(b, '\n'), hookStateFile); err != nil {
 		return fmt.Errorf("save webhook state: %w", err)
 	}
 	return nil

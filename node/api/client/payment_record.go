@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -52,7 +52,7 @@ func (f PaymentFile) Update(_ context.Context, change func([]byte) ([]byte, erro
 	case len(after) == 0:
 		return os.Remove(string(f))
 	default:
-		return atomicfile.Write(string(f), after)
+		return userfile.Write(string(f), after, userfile.Edit)
 	}
 }
 

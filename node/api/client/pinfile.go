@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
@@ -98,15 +97,10 @@ func saveJSON(file string, v any, valueName, fileName string, exists error) erro
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return fmt.Errorf("create directory for %s: %w", fileName, err)
 	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
+	switch err := userfile.Write(file, append(b, '\n'), userfile.New); {
+	case errors.Is(err, fs.ErrExist):
 		return exists
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", valueName, err)
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close(), atomicfile.SyncDir(filepath.Dir(file))); err != nil {
+	case err != nil:
 		return fmt.Errorf("write %s %s: %w", valueName, file, err)
 	}
 	return nil
@@ -120,7 +114,7 @@ func replaceJSON(file string, v any) error {
 		_, err = os.Stat(file)
 	}
 	if err == nil {
-		err = atomicfile.Write(file, append(b, '\n'))
+		err = userfile.Write(file, append(b, '\n'), userfile.Edit)
 	}
 	if err != nil {
 		return fmt.Errorf("update %s: %w", file, err)

@@ -49,7 +49,7 @@ func TestNewFileOnAStickOrShare(t *testing.T) {
 	if err != nil || string(b) != "whole" {
 		t.Errorf("%q, %v", b, err)
 	}
-	if said := write(); !strings.Contains(said, "file already exists") {
+	if said := write(); !strings.Contains(said, "already exists") {
 		t.Errorf("over another file: %s", said)
 	}
 	if left, err := os.ReadDir(filepath.Dir(file)); err != nil || len(left) != 1 {

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -87,16 +87,14 @@ func WriteHistory(n *StoppedNode, file string) (h SeatHistory, err error) {
 
 // writeNew writes a history to a file that must not exist.
 func writeNew(file string, export func(io.Writer) (SeatHistory, error)) (h SeatHistory, err error) {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return h, err
+	err = userfile.Create(file, func(f *os.File) (err error) {
+		h, err = export(f)
+		return err
+	})
+	if err == nil {
+		h.File = file
 	}
-	h, err = export(f)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return h, errors.Join(err, os.Remove(file))
-	}
-	h.File = file
-	return h, nil
+	return h, err
 }
 
 // ReadHistory reads a file that WriteHistory wrote.

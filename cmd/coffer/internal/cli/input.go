@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -148,6 +149,14 @@ func EndpointArgument(flag, text string) (string, error) {
 		return text, nil
 	}
 	return NodeURL(text), nil
+}
+
+// CheckOutput refuses the file that a flag names for output, if the policy protects what is there.
+func CheckOutput(flag, file string, p userfile.Policy) error {
+	if err := p.Check(file); err != nil {
+		return Usagef("%s: %w", flag, err)
+	}
+	return nil
 }
 
 // Args makes a wrong number of arguments a usage error. It also rejects an argument that looks like a

@@ -1,7 +1,6 @@
 package escrowloan
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -65,7 +64,7 @@ func (d store) saveOpening(account string, o opening) error {
 	if err := atomicfile.SyncDir(filepath.Dir(string(d))); err != nil {
 		return err
 	}
-	return atomicfile.Write(d.openingFile(account), text)
+	return userfile.Write(d.openingFile(account), text, userfile.Edit)
 }
 
 func (d store) opening(account string) (o opening, err error) {
@@ -116,16 +115,8 @@ func readKit(file string) (*escrowwallet.Kit, error) {
 // saveNew durably writes a file that only its owner may read. It replaces no other content, and so cannot destroy
 // a key or another loan's kit, or pretend to save to a device.
 func saveNew(file string, content []byte) error {
-	if info, err := os.Stat(file); err == nil {
-		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%s is not a regular file: name a new file", file)
-		}
-		if old, err := userfile.Read(file, int64(len(content))); err != nil || !bytes.Equal(old, content) {
-			return fmt.Errorf("%s already exists and will not be overwritten: name a new file", file)
-		}
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file: name a new file", file)
 	}
-	if err := atomicfile.Write(file, content); err != nil {
-		return fmt.Errorf("save %s: %w", file, err)
-	}
-	return nil
+	return userfile.Write(file, content, userfile.Unused)
 }

@@ -3,7 +3,6 @@ package insurance
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -25,13 +23,16 @@ import (
 func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, []string) (*guardian.Order, []guardian.Payment, error)) *cobra.Command {
 	var out, set string
 	cmd = guardianCmd(cmd, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
+		if err := cli.CheckOutput("--out", out, userfile.Output); err != nil {
+			return err
+		}
 		g.OnlySet = strings.ToLower(typed.Clean(set))
 		o, pays, err := do(ctx, g, a)
 		noteSets(s, g, err != nil)
 		if err != nil {
 			return err
 		}
-		if err := WriteOrder(out, o); err != nil {
+		if err := saveNewOrder(s, out, o); err != nil {
 			return err
 		}
 		sign := "coffer guardian sign " + out
@@ -297,22 +298,4 @@ func printPayments(p *cli.Printer, pays []guardian.Payment) {
 		}
 		p.Row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // The amount is unrounded, because guardians sign it.
 	}
-}
-
-// ReadOrder reads an order file.
-func ReadOrder(file string) (*guardian.Order, error) {
-	var o guardian.Order
-	if err := userfile.ReadJSON(file, userfile.MaxData, &o); err != nil {
-		return nil, fmt.Errorf("read the order file: %w", err)
-	}
-	return &o, nil
-}
-
-// WriteOrder creates or replaces an order file.
-func WriteOrder(file string, o *guardian.Order) error {
-	b, err := json.MarshalIndent(o, "", "  ")
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(file, append(b, '\n'))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -71,7 +72,7 @@ func (b borrower) connect(ctx context.Context, s *session.Session) (*client.Clie
 			return nil, nil, cli.Usagef("--no-wallet and --%s cannot be used together", name)
 		}
 	}
-	if err := checkUnused("--receipt", b.receipt); err != nil {
+	if err := cli.CheckOutput("--receipt", b.receipt, userfile.Unused); err != nil {
 		return nil, nil, err
 	}
 	c, err := s.Pinned(ctx)

@@ -14,7 +14,6 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -45,7 +44,7 @@ link, and this command restores it so that they are.`,
 		Example: "  coffer receipt loan-5f0c9a1e.txt",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, args []string) error {
-		if err := checkUnused("--out", file); err != nil {
+		if err := cli.CheckOutput("--out", file, userfile.Unused); err != nil {
 			return err
 		}
 		c, err := s.Pinned(ctx)
@@ -80,14 +79,6 @@ link, and this command restores it so that they are.`,
 	session.PinFlag(cmd)
 	cmd.Flags().StringVar(&file, "out", "", "new file in which to save the receipt")
 	return cmd
-}
-
-// checkUnused keeps a receipt from replacing another loan's.
-func checkUnused(flag, file string) error {
-	if info, err := os.Stat(file); err == nil && info.Size() > 0 {
-		return cli.Usagef("%s: %s already exists, so choose another name", flag, file)
-	}
-	return nil
 }
 
 // readIfFile returns the text of the file with this name, or the name itself if there is no such file.
@@ -182,7 +173,7 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 		}
 		_ = p.Flush() // A buffer does not fail.
 		text.WriteString("\n" + receiptAdvice + "\n\n" + out.Link + "\n\nThe link contains this text, which you can also type into a file:\n\n" + terms.Text + "\n")
-		if err := atomicfile.Write(file, text.Bytes()); err != nil {
+		if err := userfile.Write(file, text.Bytes(), userfile.Unused); err != nil {
 			return fmt.Errorf("save the receipt: %w", err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/userfile"
 )
 
 const confirmWithin = 24 * time.Hour
@@ -31,7 +31,7 @@ func loadTokenKey(dir string) (cipher.AEAD, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		key = make([]byte, 32)
 		_, _ = rand.Read(key) // It never fails.
-		err = atomicfile.Write(file, key)
+		err = userfile.Write(file, key, userfile.New)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("load the key of the links: %w", err)

@@ -2,15 +2,13 @@ package notify
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -57,17 +55,12 @@ type accountState struct {
 	Closed  time.Time    `json:"closed,omitzero"` // since when a hosted notifier has seen it closed
 }
 
+var stateFile = userfile.State[state]("a state file of coffer notify", "nodes", "accounts", "seen", "outbox")
+
 func loadState(file string) (state, error) {
 	var s state
-	b, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil
-	}
-	if err != nil {
+	if err := stateFile.Load(file, &s); err != nil {
 		return s, fmt.Errorf("read the state: %w", err)
-	}
-	if err := json.Unmarshal(b, &s); err != nil {
-		return s, fmt.Errorf("%s is not a state file of coffer notify; remove it or choose another with --state: %w", file, err)
 	}
 	for name, box := range s.Outbox {
 		s.Outbox[name] = slices.DeleteFunc(box, func(q *queued) bool { return q == nil })
@@ -82,7 +75,7 @@ func (s *state) save(file string) error {
 		err = os.MkdirAll(filepath.Dir(file), 0o700)
 	}
 	if err == nil {
-		err = atomicfile.Write(file, append(b, '\n'))
+		err = userfile.Write(file, append(b, '\n'), stateFile)
 	}
 	if err != nil {
 		return fmt.Errorf("save the state: %w", err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -104,7 +104,7 @@ func (f memberFlags) apply(cmd *cobra.Command, dir string) (ledger.Member, error
 	if m == old {
 		return m, nil
 	}
-	return m, atomicfile.Write(filepath.Join(dir, memberCodeFile), []byte(encodeMemberCode(m)+"\n"))
+	return m, userfile.Write(filepath.Join(dir, memberCodeFile), []byte(encodeMemberCode(m)+"\n"), userfile.Edit)
 }
 
 // listenerFor returns the default listen address for a public address that is valid or empty.

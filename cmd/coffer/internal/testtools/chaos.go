@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/internal/mishap"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/chaos"
@@ -126,7 +127,7 @@ func newTraitorCmd() *cobra.Command {
 			if marker == "" {
 				return
 			}
-			if err := os.WriteFile(marker, nil, 0o600); err != nil {
+			if err := userfile.Write(marker, nil, userfile.Unused); err != nil {
 				fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", err)
 			}
 		})

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/pricefile"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/stress"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/home"
 	"github.com/spf13/cobra"
@@ -177,7 +178,7 @@ func checkPagePath(path string, inputs []string) error {
 			return cli.Usagef("--html %s would overwrite an input of the run: name another file", path)
 		}
 	}
-	return nil
+	return cli.CheckOutput("--html", path, userfile.Report)
 }
 
 func (f *stressFlags) report(cmd *cobra.Command, result *stress.Result) (err error) {
@@ -193,7 +194,7 @@ func (f *stressFlags) report(cmd *cobra.Command, result *stress.Result) (err err
 	if err := result.WriteHTML(&page); err != nil {
 		return err
 	}
-	if err := os.WriteFile(f.html, page.Bytes(), 0o644); err != nil {
+	if err := userfile.Write(f.html, page.Bytes(), userfile.Report); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "Wrote the report with charts to", typed.Printable(f.html))
