@@ -24,6 +24,10 @@ import (
 const liquidatorHelp = `Watches for borrowers whose health factor is below 1 and liquidates them, the most profitable first.
 It examines the largest debts first, and signs requests without asking for confirmation.
 
+With --signer and --sign-command, the key stays in your own wallet or key service. The command must
+work without a terminal, and finish within --timeout. The bot tests it at the start with a message
+that is no request. $COFFER_SIGNER applies only with --sign-command, or if there is no wallet file.
+
 The bot repays debt from your account's supply, so fund it first: send the borrowed assets, such as
 USDT, to the addresses that --fund shows. From protocol version 5 on, liquidations also spend final
 deposits that the supply cap or the cover limit has suspended.
@@ -99,6 +103,7 @@ type botAddress struct {
 type bot struct {
 	*session.Session
 	client.Liquidator
+	who    session.Who
 	every  time.Duration
 	once   bool
 	to     []string // --withdraw-to
@@ -116,7 +121,6 @@ type bot struct {
 }
 
 func newLiquidatorCmd() *cobra.Command {
-	var w session.Who
 	b := &bot{}
 	var fund, noOffers, escrow bool
 	var minDiscount, margin string
@@ -124,7 +128,7 @@ func newLiquidatorCmd() *cobra.Command {
 	var sources []string
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
-		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000\n  coffer liquidator --file bot.json --escrow --escrow-to bcrt1q…",
+		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --signer 0x71C7… --sign-command ./sign.sh\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000\n  coffer liquidator --file bot.json --escrow --escrow-to bcrt1q…",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
 		b.Session = s
@@ -158,10 +162,14 @@ func newLiquidatorCmd() *cobra.Command {
 		if b.venues, err = openVenues(sources); err != nil {
 			return err
 		}
-		if b.Liquidator.Client, b.Signer, b.Account, err = w.Signer(ctx, s); err != nil {
+		outside, err := b.selectSigner(!fund)
+		if err != nil {
 			return err
 		}
-		b.Liquidator.Client.KeepPayments(client.NewPayments(nil)) // It forgets its withdrawals at a restart, and must not wait for a disk.
+		// An outside signer's address is read with the node's help, so each round tries again.
+		if err := b.connect(ctx); err != nil && (!outside || fund || !client.Retryable(err)) {
+			return err
+		}
 		if fund {
 			if err := b.learn(ctx); err != nil {
 				return err
@@ -179,7 +187,9 @@ func newLiquidatorCmd() *cobra.Command {
 		return b.run()
 	})
 	f := cmd.Flags()
-	w.KeyFlags(cmd)
+	b.who.KeyFlags(cmd)
+	session.SignerFlags(cmd, true)
+	f.Lookup("sign-command").Usage = "shell command that reads a message on standard input and prints the signature of --signer (default: $COFFER_SIGN_COMMAND)"
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&b.once, "once", false, "run one round and exit")
 	f.BoolVar(&fund, "fund", false, "show the addresses for funding the bot and exit")
@@ -256,14 +266,18 @@ func hopeless(err error) bool {
 
 func (b *bot) round(ctx context.Context) error {
 	if b.assets == nil {
+		if err := b.connect(ctx); err != nil {
+			return err
+		}
 		if err := b.learn(ctx); err != nil {
 			return err
 		}
+		b.testSigner()
 	}
 	if !b.watching {
 		a, err := b.Liquidator.Client.Account(ctx, b.Account)
 		if client.IsCode(err, "UNKNOWN_ACCOUNT") {
-			return fmt.Errorf("%w (run coffer account open)", err)
+			return fmt.Errorf("%w (run coffer account open%s)", err, b.ChosenFlags("with", "signer", "file", "pin", "dir", "api"))
 		}
 		if err != nil {
 			return err

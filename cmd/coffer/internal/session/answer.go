@@ -34,9 +34,11 @@ var (
 	encodedWord = regexp.MustCompile(`[\w+/-]{86,}=*`)
 	// compactSignature matches the base64 of a BIP-137 signature, whose first byte is from 27 to 42.
 	compactSignature = regexp.MustCompile(`^[G-K]`)
+	// recoverableSignature matches an Ethereum signature of 65 bytes in hex.
+	recoverableSignature = regexp.MustCompile(`^(0x)?[0-9a-fA-F]{130}$`)
 )
 
-// answer is the text that a wallet returns: a signature that is bare, wrapped, labeled, armored or in a JSON object.
+// answer is the text that a wallet or a key service returns: a signature that is bare, wrapped, labeled, armored or in a JSON object.
 type answer struct {
 	text    string
 	tooLong bool
@@ -88,8 +90,45 @@ func (a *answer) signature(signer address.CAIP10, message string) (typed.Signed,
 			return found, nil
 		}
 	}
+	converted := s
+	forms := canonicalSignatures(signer.Namespace, a.text, bare)
+	for _, converted.Signature = range forms {
+		if found, ok := converted.Detect(); ok {
+			return found, nil
+		}
+	}
+	if len(forms) > 0 && !hasWalletForm(s) {
+		return typed.Signed{}, explainPlainSignature(converted, forms)
+	}
 	if s.Scheme == address.SchemeBIP322 && compactSignature.MatchString(typed.Signature(address.SchemeBIP137, s.Signature)) {
 		s.Scheme = address.SchemeBIP137
 	}
 	return typed.Signed{}, errors.New(s.Cause())
+}
+
+// hasWalletForm reports whether a signature is in a form that names its key, so that Cause can say whose it is.
+func hasWalletForm(s typed.Signed) bool {
+	switch s.Signer.Namespace {
+	case address.NamespaceEthereum:
+		return recoverableSignature.MatchString(strings.Join(strings.Fields(typed.Clean(s.Signature)), ""))
+	case address.NamespaceBitcoin:
+		b := anyBase64(typed.Signature(address.SchemeBIP137, s.Signature))
+		return len(b) == 2*scalarBytes+1
+	}
+	return true
+}
+
+// explainPlainSignature says why none of the forms of a key service's signature verifies. It names no other
+// address, because each recovery ID gives a different one.
+func explainPlainSignature(s typed.Signed, forms []string) error {
+	digest := "personal_sign (EIP-191)"
+	if s.Signer.Namespace == address.NamespaceBitcoin {
+		s.Scheme, digest = address.SchemeBIP137, "signmessage (BIP-137), which Taproot addresses cannot use"
+	}
+	for _, s.Signature = range forms {
+		if cause := s.Cause(); strings.HasPrefix(cause, "the wallet signed the message") { // It has verified an altered text.
+			return errors.New(cause)
+		}
+	}
+	return fmt.Errorf("the signature does not match this message and the key of %s: check the key, and sign the digest of %s", s.Signer.Address, digest)
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -22,11 +23,14 @@ type OutsideSigner struct {
 	s       *Session
 	command string       // "" if the user pastes the signature
 	last    typed.Signed // before the first signature, only the signer and its chain's usual scheme
+
+	// Timeout, if it is not 0, ends a sign command that nobody attends. Such a command cannot use the terminal.
+	Timeout time.Duration
 }
 
 // NewOutsideSigner returns a signer that runs a shell command, or asks the user if command is "".
 func (s *Session) NewOutsideSigner(id address.CAIP10, command string) *OutsideSigner {
-	return &OutsideSigner{s, command, typed.Signed{Signer: id, Scheme: usualSchemes[id.Namespace]}}
+	return &OutsideSigner{s: s, command: command, last: typed.Signed{Signer: id, Scheme: usualSchemes[id.Namespace]}}
 }
 
 // ID returns the wallet's address.
@@ -38,7 +42,7 @@ func (o *OutsideSigner) Scheme() string { return o.last.Scheme }
 // Extras returns the further values with which the last signature verifies.
 func (o *OutsideSigner) Extras() address.Extras { return o.last.Extras }
 
-// Sign returns a verified signature. It waits for as long as the wallet takes.
+// Sign returns a verified signature. Without a timeout, it waits for as long as the wallet takes.
 func (o *OutsideSigner) Sign(message string) (string, error) {
 	obtain := o.run
 	if o.command == "" {
@@ -66,18 +70,26 @@ func AllowTime(ctx context.Context, c *client.Client, a client.Action, signers .
 	return c.WithLongestExpiry(ctx, a)
 }
 
-// run runs the sign command. Errors repeat neither the command nor its output, which may hold secrets. The command
-// stays in this process group, so that it can ask for a password on the terminal.
+// run runs the sign command. Errors repeat neither the command nor its output, which may hold secrets. Without a
+// timeout, the command stays in this process group, so that it can ask for a password on the terminal.
 func (o *OutsideSigner) run(message string) (typed.Signed, error) {
-	ctx := o.s.Cmd.Context()
+	ctx, cancel := context.WithCancel(o.s.Cmd.Context())
+	defer cancel()
 	var out answer
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", o.command)
+	if o.Timeout > 0 { // The whole process group is ended, so that commands which hang do not pile up.
+		defer time.AfterFunc(o.Timeout, cancel).Stop()
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(message), &out, o.s.Cmd.ErrOrStderr()
 	cmd.Env = append(os.Environ(), "COFFER_SIGNER="+o.ID().Address)
 	cmd.WaitDelay = time.Second // A daemon that the command has started may keep the pipes open.
 	switch err := cmd.Run(); {
-	case ctx.Err() != nil:
+	case o.s.Cmd.Context().Err() != nil:
 		return typed.Signed{}, cli.WithExitCode(cli.ExitSignal, errors.New("the sign command was interrupted"))
+	case ctx.Err() != nil:
+		return typed.Signed{}, fmt.Errorf("the sign command did not finish within %s", o.Timeout)
 	case out.tooLong:
 		return typed.Signed{}, fmt.Errorf("the sign command's output is unusable: %w", errLongAnswer)
 	case err != nil && !errors.Is(err, exec.ErrWaitDelay):

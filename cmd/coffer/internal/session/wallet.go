@@ -59,12 +59,17 @@ func (s *Session) SignerAddress() (string, error) {
 	return text, nil
 }
 
+// SignCommand returns the command that signs for the address of SignerAddress, or "" if the user pastes signatures.
+func (s *Session) SignCommand() string {
+	if s.Cmd.Flags().Changed("sign-command") {
+		return s.flag("sign-command")
+	}
+	return os.Getenv("COFFER_SIGN_COMMAND")
+}
+
 // SelectedSigner returns the signer for the address of SignerAddress.
 func (s *Session) SelectedSigner(id address.CAIP10) *OutsideSigner {
-	if s.Cmd.Flags().Changed("sign-command") {
-		return s.NewOutsideSigner(id, s.flag("sign-command"))
-	}
-	return s.NewOutsideSigner(id, os.Getenv("COFFER_SIGN_COMMAND"))
+	return s.NewOutsideSigner(id, s.SignCommand())
 }
 
 // Wallet returns the selected wallet, with a client that checks the node against its pin. The wallet has no keys
