@@ -33,9 +33,8 @@ func (n *Network) Describe(w io.Writer) {
 
   export COFFER_API=%[1]s
   coffer wallet new --file bob.json
-  coffer account open --file bob.json
-  coffer testnet faucet USDT $(coffer deposit-address usdt.eth --file bob.json) 30000 --dir %[2]s
-  coffer position --wait --file bob.json
+  coffer testnet faucet USDT $(coffer supply usdt.eth --file bob.json) 30000 --dir %[2]s
+  coffer balance --wait --file bob.json
 
 To change a price, mine Bitcoin blocks or crash a node:
 
@@ -47,13 +46,13 @@ To change a price, mine Bitcoin blocks or crash a node:
 	if len(n.Rollups) > 0 {
 		fmt.Fprintf(w, `To get coins on a rollup, or to stop its sequencer:
 
-  coffer testnet faucet usdc.%[1]s $(coffer deposit-address usdc.%[1]s --file bob.json) 30000 --dir %[2]s
+  coffer testnet faucet usdc.%[1]s $(coffer supply usdc.%[1]s --file bob.json) 30000 --dir %[2]s
   coffer testnet outage %[1]s on --dir %[2]s
 
 `, n.Rollups[0].Name, n.Dir)
 	}
 	if n.Litecoin != nil {
-		fmt.Fprintf(w, "To get LTC:\n\n  coffer testnet faucet LTC $(coffer deposit-address ltc --file bob.json) 10 --dir %s\n\n", n.Dir)
+		fmt.Fprintf(w, "To get LTC:\n\n  coffer testnet faucet LTC $(coffer supply ltc --file bob.json) 10 --dir %s\n\n", n.Dir)
 	}
 	n.describeEscrows(w)
 	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)

@@ -9,7 +9,7 @@
 // 2 for incorrect usage, 3 for a wrong passphrase, 4 for a submitted request whose
 // outcome is not known yet, and 130 for an interruption.
 //
-// This package only assembles the commands. Each group of coffer --help is a package
+// This package only assembles the commands. Each group of coffer help is a package
 // in internal: lending, liquidation, queries, operation, insurance and testtools.
 // They share the packages cli, view and session. Tests that run whole commands are here.
 package main

@@ -12,12 +12,6 @@ import (
 	"syscall"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/lending"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/liquidation"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/testtools"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -89,29 +83,13 @@ func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "coffer",
 		Short: "Lend and borrow native coins across chains",
-		Long: `Coffer is a lending protocol for native coins on several chains. A committee of nodes holds the
-coins with threshold keys. A payout is signed only if enough members have each verified it against
-their own copy of the ledger.
-
-Exit codes:
-  0    Success.
-  1    The request was rejected, or the command failed.
-  2    The command was used incorrectly.
-  3    The passphrase of the node's keystore is wrong.
-  4    The outcome is not known yet. Run the command again only if the error tells you to. The
-       request is then executed at most once.
-  130  The command was interrupted.
-
-Environment:
-  COFFER_API           The default for --api.
-  COFFER_WALLET        The default for --file.
-  COFFER_SIGNER        The default for --signer, unless --with is given.
-  COFFER_SIGN_COMMAND  The default for --sign-command.`,
-		Example: `  coffer testnet --demo
-  coffer wallet new --api http://127.0.0.1:7001
-  coffer account open
-  coffer deposit-address btc
-  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F`,
+		Long:  "Coffer lends and borrows native coins on Bitcoin, Ethereum, Solana and other chains.",
+		Example: `  export COFFER_API=https://node.example.org    # or start a local network: coffer testnet
+  coffer wallet new                             # or use your own: export COFFER_SIGNER=ADDRESS
+  coffer loan 1000 usdt.eth --to YOUR_ETHEREUM_ADDRESS --return-to YOUR_BITCOIN_ADDRESS
+  coffer repay
+  coffer supply 5000 usdt.eth
+  coffer withdraw max usdt.eth --to YOUR_ETHEREUM_ADDRESS`,
 		SilenceErrors: true, SilenceUsage: true,
 		Version: version(),
 		Args:    cli.Args(cobra.NoArgs),
@@ -129,20 +107,7 @@ Environment:
 		return cli.UsageError(err)
 	})
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", cli.TerminalWidth)))
-	group := func(title string, cmds []*cobra.Command) {
-		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
-		for _, c := range cmds {
-			c.GroupID = title
-		}
-		root.AddCommand(cmds...)
-	}
-	group("Lending and borrowing", lending.Commands())
-	group("Liquidation", liquidation.Commands())
-	group("Queries and monitoring", queries.Commands())
-	group("Node operation", operation.Commands())
-	group("Theft insurance", insurance.Commands())
-	group("Testing and benchmarks", testtools.Commands())
-	root.AddCommand(newVersionCmd(), newCompletionCmd())
+	addCommands(root)
 	secondsToo(root)
 	addPayeeFlags(root, root)
 	return root

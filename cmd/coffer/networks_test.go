@@ -41,7 +41,8 @@ func TestCommandsTellNetworksApart(t *testing.T) {
 	if onEthereum, warning := c.succeeds("deposit-address ETH"); onEthereum != onBase || !strings.Contains(warning, "Send only ETH on Ethereum") {
 		t.Errorf("ETH no longer means ether on Ethereum: %s%s", onEthereum, warning)
 	}
-	c.prints("account open --with eth", "controller "+apitest.EthereumCAIP2+":", "supply address on base")
+	c.prints("account open --with eth", "controller "+apitest.EthereumCAIP2+":")
+	c.prints("account --with eth", "supply address on base")
 	c.prints("payout-list add "+ethPayee, "To: "+apitest.EthereumCAIP2+":")
 	c.prints("payout-list add base:"+ethPayee, "To: "+apitest.BaseCAIP2+":")
 	c.fails("withdraw 5 usdc.base --to "+apitest.EthereumCAIP2+":"+ethPayee, "must be on "+apitest.BaseCAIP2)

@@ -36,12 +36,12 @@ func TestRoomUnderCapsIsShown(t *testing.T) {
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.set("btc", "supply_cap", "110000000")
 	c.set("usdt.eth", "borrow_cap", "5000000000")
-	c.prints("deposit-address btc", "Send at most 0.10 BTC")
+	c.prints("deposit-address btc", "Room: 0.10 BTC")
 	c.prints("markets", "btc 1.10 BTC 0.10 BTC none –", "usdt.eth none – 5,000.00 USDT 5,000.00 USDT")
 	c.prints("position", "usdt.eth available to borrow 4,995.00 USDT", "borrow cap")
 
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 9_999_000)
-	if text := c.prints("deposit-address btc", "would be suspended"); strings.Contains(text, "Send at") {
+	if text := c.prints("deposit-address btc", "would be suspended"); strings.Contains(text, "Minimum") || strings.Contains(text, "Room") {
 		t.Errorf("an amount is named although less than the minimum fits: %s", text)
 	}
 }

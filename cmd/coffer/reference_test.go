@@ -89,8 +89,8 @@ func visibleCommands(cmd *cobra.Command) []*cobra.Command {
 func referenceOf(root *cobra.Command) string {
 	var page, index, sections strings.Builder
 	common := commonFlags(root)
-	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands"}) {
-		title := strings.TrimSuffix(group.Title, ":")
+	for _, group := range root.Groups() {
+		title := group.Title
 		fmt.Fprintf(&index, "\n| %s | |\n|---|---|\n", title)
 		fmt.Fprintf(&sections, "\n## %s\n", title)
 		for _, top := range root.Commands() {
@@ -105,7 +105,7 @@ func referenceOf(root *cobra.Command) string {
 	}
 	fmt.Fprintf(&page, "# Command-line reference\n\n<!-- Generated from the commands. To update it, run: %s -->\n\n", referenceCommand)
 	page.WriteString("This page lists every `coffer` command. `coffer COMMAND --help` prints the same information, and the\n[glossary](../glossary.md) defines the terms.\n\n")
-	fmt.Fprintf(&page, "%s\n\n## Commands\n%s", markdownProse(root.Long), &index)
+	fmt.Fprintf(&page, "%s\n\n## Commands\n%s", markdownProse(scriptingHelp), &index)
 	page.WriteString("\n## Common flags\n\nThese flags mean the same in every command that lists them as common flags.\n\n")
 	page.WriteString(flagTable(common))
 	return page.String() + sections.String()

@@ -27,7 +27,7 @@ func TestAWalletAndTheAppLearnNewKeys(t *testing.T) {
 		}
 	}
 	expect("genesis", "wallet", "new")
-	expect("supply address", "account", "open")
+	expect("controller", "account", "open")
 	w, err := client.LoadWallet(file)
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ var (
 func Find(document string) []Terms { return find(document, maxEncodings) }
 
 func find(document string, encodings int) (found []Terms) {
-	text := plain(document)
+	text := Plain(document)
 	for _, rest := range action.Split(text, -1)[1:] {
 		if values := fields.FindStringSubmatch(rest); values != nil {
 			terms := Terms{}
@@ -66,12 +66,12 @@ func find(document string, encodings int) (found []Terms) {
 
 // Mentions reports whether a document has at least the beginning of a loan's text or link.
 func Mentions(document string) bool {
-	text := plain(document)
+	text := Plain(document)
 	return strings.Contains(text, "#/receipt/") || action.MatchString(text) || len(Find(document)) > 0
 }
 
-// plain undoes the encodings of mail, URLs and HTML, and removes all spacing and quoting.
-func plain(document string) string {
+// Plain undoes the encodings of mail, URLs and HTML, and removes all spacing and quoting.
+func Plain(document string) string {
 	text := softBreak.ReplaceAllString(document, "")
 	text = escape.ReplaceAllStringFunc(text, func(code string) string {
 		b, _ := strconv.ParseUint(code[len(code)-2:], 16, 8) // The pattern ends with two hex digits.

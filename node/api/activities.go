@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
@@ -157,7 +158,7 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
 		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:
-		x.Detail = "you can claim this deposit back. It was not credited because " + v.whySuspended(f.Account, in.Reason)
+		x.Detail = cmp.Or(v.fateInUnsignedLoan(f), "you can claim this deposit back") + ". It was not credited because " + v.whySuspended(f.Account, in.Reason)
 	case f.MergedInto != "":
 		x.Detail = merged + f.MergedInto
 	case f.State == ledger.InflowSmall:
@@ -168,6 +169,27 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 		x.Detail = "the transfer to the vault reverted twice, so the operators must resolve this deposit by vote"
 	}
 	return v.named(x)
+}
+
+// fateInUnsignedLoan says what becomes of a suspended deposit whose owner may be unable to sign a claim. It is empty
+// if the owner has to claim it.
+func (v view) fateInUnsignedLoan(f ledger.Inflow) string {
+	l, _ := v.Loans.Get(f.Account)
+	if !l.IsUnsigned() {
+		return ""
+	}
+	returned := slices.ContainsFunc(v.Returns(f.Account), func(r ledger.ReturnView) bool { return r.Pool == f.Asset })
+	switch owner, _ := address.SplitCAIP10(l.RefundTo); {
+	case !returned && owner.CanSign():
+		return ""
+	case !returned:
+		return "the loan does not return this asset, and nobody can sign for the loan to get it back"
+	case l.Phase == ledger.LoanWaiting:
+		return "the deposit is returned automatically after the loan's deadline, or after its repayment if the loan is granted"
+	case l.Phase == ledger.LoanGranted && !l.Return.Repaid:
+		return "the deposit is returned automatically once the loan is repaid"
+	}
+	return "the deposit is being returned automatically"
 }
 
 func (r records) outflowActivity(o ledger.Outflow) (client.Activity, error) {
@@ -184,6 +206,9 @@ func (r records) outflowActivity(o ledger.Outflow) (client.Activity, error) {
 		x.Detail = "the chain contradicts the cluster's record of this payout, so the operators must resolve it by vote"
 	case w.Status == actionRequired:
 		x.Reason, x.Detail = string(ledger.FeeTooHigh), "the network fee is higher than your maximum fee: wait for it to fall, or cancel the payout and request it again"
+		if l, _ := r.Loans.Get(o.Account); l.IsUnsigned() {
+			x.Detail = "the network fee is higher than the loan's maximum fee, so the payout waits"
+		}
 	case w.Paid && w.Confirmations < w.Required:
 		x.Confirmations = w.Required // it is final: the ledger has let go of where
 	}

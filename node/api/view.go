@@ -161,7 +161,7 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 		p.BorrowAPY = c.MulDivFloor(fixed.Ray, fixed.New(v.EscrowRate(e)), fixed.Bps).String()
 	}
 	if s, ok := v.Suspense.Get(id + "/" + at.Pool); ok && !s.Amount.IsZero() {
-		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool)}
+		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool), Pledged: v.Pledged(id, at.Pool)}
 		p.Suspense.ForLiquidations = unlessZero(v.SuspendedForLiquidations(id, at.Pool))
 	}
 	if pool, unfinal, _ := v.UnfinalCredit(id); pool == at.Pool { // A reversal takes the suspended balance first.

@@ -443,6 +443,10 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 			out.Detail = tooSmallToClaim
 			break
 		}
+		if fate := v.fateInUnsignedLoan(f.f); fate != "" {
+			out.Detail = fate + ". It was suspended because " + v.whySuspended(f.Account, f.Reason)
+			break
+		}
 		out.Detail = "the deposit is suspended, and you can claim it back. It was not credited because " + v.whySuspended(f.Account, f.Reason)
 		wait("claim", f.Reason, "a Claim request for "+f.Asset)
 	case ledger.InflowSmall:

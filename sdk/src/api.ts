@@ -1755,6 +1755,8 @@ export interface components {
             amount: string;
             /** @description The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. Under protocol version 5, the supply cap or the cover limit must have suspended it, and the pool must not be frozen. */
             forLiquidations?: string;
+            /** @description True if the amount protects the account's loan, and so cannot be claimed. It becomes collateral once its pool is not paused and has a reliable price. */
+            pledged?: boolean;
             /**
              * @description The code that says why the amount was not credited.
              * @enum {string}

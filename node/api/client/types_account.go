@@ -93,6 +93,8 @@ type Claims struct {
 
 	TooSmall bool `json:"tooSmall,omitempty" doc:"True if a claim would be rejected because too little would remain after the current network fee."`
 
+	Pledged bool `json:"pledged,omitempty" doc:"True if the amount protects the account's loan, and so cannot be claimed. It becomes collateral once its pool is not paused and has a reliable price."`
+
 	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. Under protocol version 5, the supply cap or the cover limit must have suspended it, and the pool must not be frozen."`
 }
 

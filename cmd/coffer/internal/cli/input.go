@@ -151,6 +151,21 @@ func EndpointArgument(flag, text string) (string, error) {
 	return NodeURL(text), nil
 }
 
+// maxReceiptBytes allows for a receipt within a long note or an email.
+const maxReceiptBytes = 1 << 20
+
+// ReadIfFile returns the text of the receipt file with this name, or the name itself if there is no such file.
+func ReadIfFile(name string) (string, error) {
+	if info, _ := os.Stat(name); info == nil {
+		return name, nil
+	}
+	b, err := userfile.Read(name, maxReceiptBytes)
+	if converted, err := typed.UTF8(b); err == nil { // The terms are ASCII, so other encodings work as they are.
+		b = converted
+	}
+	return string(b), err
+}
+
 // CheckOutput refuses the file that a flag names for output, if the policy protects what is there.
 func CheckOutput(flag, file string, p userfile.Policy) error {
 	if err := p.Check(file); err != nil {

@@ -102,13 +102,6 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 	if l.Phase == client.EscrowActive && l.opening.finished() && !l.verified() {
 		s.Warn("The escrow's address is not shown, because its recovery kit is missing next to your wallet file.\n")
 	}
-	if out.Address != "" {
-		s.WarnDeposit(ctx, l.node, client.Asset{Chain: client.EscrowPool, Symbol: "BTC", CAIP2: bitcoinChain(l.Terms)}, "escrow's")
-		s.Warn("A transfer below %s does not count, and is locked until the exit block.\n", btc(escrow.MinCoin))
-		if sats := l.displaced(); sats > 0 {
-			s.Warn("Only %d transfers count as collateral. A further one counts only if it exceeds\n%s, and it then replaces the coin of that value.\n", escrow.MaxCoins, btc(sats))
-		}
-	}
 	err = s.Show(out, func(p *cli.Printer) {
 		p.Row("account", l.Account)
 		view.EscrowRows(p, l.Escrow, asset)
@@ -116,6 +109,13 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 		p.Optional("recovery kit", out.Kit)
 		coinTable(p, l.EscrowDetail)
 	})
+	if out.Address != "" {
+		s.WarnDeposit(ctx, l.node, client.Asset{Chain: client.EscrowPool, Symbol: "BTC", CAIP2: bitcoinChain(l.Terms)}, "escrow's")
+		s.Warn("A transfer below %s does not count, and is locked until the exit block.\n", btc(escrow.MinCoin))
+		if sats := l.displaced(); sats > 0 {
+			s.Warn("Only %d transfers count as collateral. A further one counts only if it exceeds\n%s, and it then replaces the coin of that value.\n", escrow.MaxCoins, btc(sats))
+		}
+	}
 	switch waiting := view.Grantable(l.Escrow); {
 	case l.Open() && len(l.opening.Also) > 0, waiting && !l.verified() && l.opening.Request != "":
 		s.Note("\nSend no coins yet. Next: finish opening the loan:\n  %s", s.EscrowCommand(l.Account, "open"))

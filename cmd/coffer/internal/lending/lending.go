@@ -1,4 +1,4 @@
-// Package lending holds the commands of lenders and borrowers: wallets, accounts, deposit addresses,
+// Package lending holds the commands of lenders and borrowers: wallets, accounts, balances, deposit addresses,
 // loans, withdrawals and repayments.
 package lending
 
@@ -10,8 +10,8 @@ import (
 // Commands returns the top-level commands of this group.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
-		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newReturnTokenCmd(),
-		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), escrowloan.Command(),
-		newReceiptCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
+		newLoanCmd(), newTopUpCmd(), newRepayCmd(), newSupplyCmd(), newBorrowCmd(), newWithdrawCmd(), newBalanceCmd(), newWalletCmd(),
+		newAccountCmd(), newDepositAddressCmd(), newClaimCmd(), newReturnTokenCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(),
+		newCancelOfferCmd(), newOpenLoanCmd(), escrowloan.Command(), newReceiptCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
 	}
 }

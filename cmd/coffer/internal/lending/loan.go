@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -16,29 +17,32 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// openedLoan describes a new simple loan, with the addresses for its collateral and repayments.
+// openedLoan describes a simple loan, with the addresses for its collateral and repayments.
 type openedLoan struct {
 	Account string         `json:"account"`
 	Supply  client.Address `json:"supply"`
 	Repay   client.Address `json:"repay"`
 	Refund  string         `json:"refundTo"`
 	Loan    *client.Loan   `json:"loan"`
+	Health  client.Health  `json:"health"` // with the balances, including suspended ones
 
 	Receipt string `json:"receipt,omitempty"` // the text of an unsigned loan
 	Link    string `json:"link,omitempty"`
+
+	SupplyLimits session.Limits `json:"supplyLimits"`
+	RepayLimits  session.Limits `json:"repayLimits"`
+
+	supply, repay session.Deposit
 }
 
-// deriveAddresses sets the loan's two addresses, and says what each of them accepts.
-func (l *openedLoan) deriveAddresses(ctx context.Context, s *session.Session, c *client.Client, asset, collateral client.Asset) (err error) {
-	if l.Supply, err = c.DepositAddress(ctx, l.Account, collateral, client.Supply); err != nil {
-		return err
+// describeLoan derives a loan's two addresses.
+func describeLoan(ctx context.Context, c *client.Client, a *client.Account, refundTo string, asset, collateral client.Asset) (l openedLoan, err error) {
+	l = openedLoan{Account: a.ID, Refund: refundTo, Loan: a.Loan, Health: a.Health}
+	if l.supply, err = session.DepositAddress(ctx, c, a, collateral, client.Supply); err == nil {
+		l.repay, err = session.DepositAddress(ctx, c, a, asset, client.Repay)
 	}
-	if l.Repay, err = c.DepositAddress(ctx, l.Account, asset, client.Repay); err != nil {
-		return err
-	}
-	s.WarnDeposit(ctx, c, collateral, "collateral")
-	s.WarnDeposit(ctx, c, asset, "repayment")
-	return nil
+	l.Supply, l.SupplyLimits, l.Repay, l.RepayLimits = l.supply.Address, l.supply.Limits, l.repay.Address, l.repay.Limits
+	return l, err
 }
 
 // borrower holds the flags that say who signs a loan.
@@ -56,11 +60,11 @@ func (b borrower) connect(ctx context.Context, s *session.Session) (*client.Clie
 		}
 		wallet, c, err := s.Wallet()
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, withoutWalletAdvice(s, err)
 		}
 		signer, err := wallet.Signer(b.with)
 		if err != nil {
-			return nil, nil, cli.UsageError(err)
+			return nil, nil, cli.UsageError(withoutWalletAdvice(s, err))
 		}
 		return c, signer, nil
 	}
@@ -79,20 +83,53 @@ func (b borrower) connect(ctx context.Context, s *session.Session) (*client.Clie
 	return c, nil, err
 }
 
+// withoutWalletAdvice adds the third way to borrow to an error about a missing wallet.
+func withoutWalletAdvice(s *session.Session, err error) error {
+	file, _ := s.WalletFile() // Without a name, the file is missing too.
+	if _, missing := os.Lstat(file); missing == nil || errors.Is(err, typed.ErrCannotSign) || s.Cmd.Flags().Changed("signer") {
+		return err
+	}
+	return fmt.Errorf("%w\nTo borrow without signing anything, pass --no-wallet", err)
+}
+
+// loanFlags are the flags of coffer loan and coffer open-loan.
+type loanFlags struct {
+	borrower
+	collateral, collateralAsset, to, maxFee string
+	back                                    loanAddresses
+	yes, feeOnTop                           bool
+	suggests                                bool // --collateral has a default
+}
+
+func (o *loanFlags) addTo(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&o.noWallet, "no-wallet", false, "open the loan without a signature; requires --return-to")
+	f.StringVar(&o.receipt, "receipt", "", "with --no-wallet, new file for the loan's receipt (default: loan-ID.txt in the current directory)")
+	f.StringVar(&o.with, "with", "btc", session.WithUsage)
+	session.SignerFlags(cmd, true)
+	session.AlsoFlag(cmd)
+	f.StringVar(&o.collateral, "collateral", "", "minimum amount of collateral that you will send")
+	f.StringVar(&o.collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
+	f.StringVar(&o.to, "to", "", "address that receives the loan")
+	f.StringVar(&o.back.returnTo, "return-to", "", "address to which the collateral is returned automatically, after repayment or if the loan is not granted")
+	f.StringVar(&o.back.overpaymentTo, "overpayment-to", "", "address that receives an overpayment, or none to keep it in the account; requires --return-to (default: the address in --to)")
+	f.StringVar(&o.back.refundTo, "refund-to", "", "address to which the collateral is refunded only if the loan is not granted; an alternative to --return-to")
+	f.StringVar(&o.maxFee, "max-fee", "", "maximum payout fee, in the borrowed asset (default: the node's suggestion)")
+	f.BoolVar(&o.feeOnTop, "fee-on-top", false, session.FeeOnTopUsage)
+	f.BoolVar(&o.yes, "yes", false, session.YesUsage)
+}
+
 func newOpenLoanCmd() *cobra.Command {
-	var who borrower
-	var against, collateralAsset, to, maxFee string
-	var back loanAddresses
-	var yes, feeOnTop bool
+	var o loanFlags
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, with one signature or none",
-		Long: `Opens a new account with the loan terms that you sign, and prints its collateral and repayment
-addresses. Both are derived locally and compared with the addresses that the node reports.
+		Long: `Opens a new account with the loan terms that you sign, and prints the address for its collateral.
+The address is derived locally and compared with the one that the node reports.
 
 Send the collateral before the deadline, which is 24 hours away by default. Once the deposit is
 final, the loan is paid to --to, unless its loan-to-value ratio (LTV) has risen too far since you
 signed (by default, more than 5 percentage points). Collateral that is insufficient or arrives too
-late is refunded. To repay, send the amount that you owe to the repayment address.
+late is refunded. coffer repay prints the amount and the address for the repayment.
 
 With --return-to, the collateral is returned to that address automatically once the debt is repaid,
 and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
@@ -107,122 +144,117 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
     --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
 		Args: cli.Args(cobra.ExactArgs(2)),
-	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		c, signer, err := who.connect(ctx, s)
-		if err != nil {
+	}, true, o.open)
+	o.addTo(cmd)
+	return cmd
+}
+
+// open opens a simple loan of the amount and the asset in a.
+func (o *loanFlags) open(ctx context.Context, s *session.Session, a []string) error {
+	c, signer, err := o.connect(ctx, s)
+	if err != nil {
+		return err
+	}
+	asset, err := c.AssetNamed(ctx, a[1])
+	if err != nil {
+		return err
+	}
+	collateral, err := c.AssetNamed(ctx, o.collateralAsset)
+	if err != nil {
+		return err
+	}
+	t := client.LoanTerms{Pool: asset.ID, CollateralPool: collateral.ID}
+	if t.Amount, err = cli.Units(a[0], asset); err != nil {
+		return err
+	}
+	if o.suggests && !s.Cmd.Flags().Changed("collateral") {
+		t.Collateral, err = suggestedCollateral(ctx, c, t)
+	} else {
+		t.Collateral, err = cli.UnitsOf("--collateral", o.collateral, collateral)
+	}
+	if err != nil {
+		return err
+	}
+	if t.To, err = cli.PayTo("--to", o.to, asset, t.Amount); err != nil {
+		return err
+	}
+	if typed.NamesAmount(o.to, asset.CAIP2) && o.back.returnTo != "" && o.back.overpaymentTo == "" {
+		if o.noWallet {
+			return cli.Usagef("this loan pays an invoice, so pass --overpayment-to with your own address for %s", asset.Symbol)
+		}
+		o.back.overpaymentTo = "none" // The payee of an invoice is not the borrower.
+	}
+	if err := o.back.read(&t, asset, collateral); err != nil {
+		return err
+	}
+	t.FeeOnTop = o.feeOnTop
+	if err := s.NoteFeeOnTop(o.feeOnTop, o.to, &t.To, t.Amount, asset); err != nil {
+		return err
+	}
+	if o.maxFee != "" {
+		if t.MaxFee, err = cli.UnitsOf("--max-fee", o.maxFee, asset); err != nil {
 			return err
 		}
-		asset, err := c.AssetNamed(ctx, a[1])
-		if err != nil {
-			return err
-		}
-		collateral, err := c.AssetNamed(ctx, collateralAsset)
-		if err != nil {
-			return err
-		}
-		t := client.LoanTerms{Pool: asset.ID, CollateralPool: collateral.ID}
-		if t.Amount, err = cli.Units(a[0], asset); err != nil {
-			return err
-		}
-		if t.Collateral, err = cli.UnitsOf("--collateral", against, collateral); err != nil {
-			return err
-		}
-		if t.To, err = cli.PayTo("--to", to, asset, t.Amount); err != nil {
-			return err
-		}
-		if typed.NamesAmount(to, asset.CAIP2) && back.returnTo != "" && back.overpaymentTo == "" {
-			if who.noWallet {
-				return cli.Usagef("this loan pays an invoice, so pass --overpayment-to with your own address for %s", asset.Symbol)
-			}
-			back.overpaymentTo = "none" // The payee of an invoice is not the borrower.
-		}
-		if err := back.read(&t, asset, collateral); err != nil {
-			return err
-		}
-		t.FeeOnTop = feeOnTop
-		if err := s.NoteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
-			return err
-		}
-		if maxFee != "" {
-			if t.MaxFee, err = cli.UnitsOf("--max-fee", maxFee, asset); err != nil {
-				return err
-			}
-		}
-		var action client.Action
-		if who.noWallet {
-			action, err = c.PrepareUnsignedLoan(ctx, t)
-		} else {
-			action, err = c.PrepareLoan(ctx, signer.ID(), t)
-		}
-		if errors.Is(err, client.ErrNoAutoReturn) {
-			return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
-		}
-		if err != nil {
-			return session.ExplainLargeFee(err, asset)
-		}
-		preview := func() error {
-			defer showReturnTerms(s, t)
-			return s.Quote(ctx, c, action, asset)()
-		}
-		if err := c.FollowKeys(ctx); err != nil { // A loan is of no use without its deposit addresses.
-			return err
-		}
-		explain := func(err error) error {
-			return cli.Pending(s.ExplainFeeOnTop(session.Explain(err, asset), action.Command, asset))
-		}
-		if who.noWallet {
-			acc, err := s.SendUnsigned(ctx, c, action, s.Quote(ctx, c, action, asset))
-			if err != nil {
-				return explain(err)
-			}
-			s.Note("")
-			return showReceipt(ctx, s, c, acc, "", cmp.Or(who.receipt, fmt.Sprintf("loan-%x.txt", action.Command.Account[:4])))
-		}
-		r, err := s.Send(ctx, c, signer, nil, action, preview, yes)
+	}
+	var action client.Action
+	if o.noWallet {
+		action, err = c.PrepareUnsignedLoan(ctx, t)
+	} else {
+		action, err = c.PrepareLoan(ctx, signer.ID(), t)
+	}
+	if errors.Is(err, client.ErrNoAutoReturn) {
+		return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
+	}
+	if err != nil {
+		return session.ExplainLargeFee(err, asset)
+	}
+	preview := func() error {
+		defer showReturnTerms(s, t)
+		return s.Quote(ctx, c, action, asset)()
+	}
+	if err := c.FollowKeys(ctx); err != nil { // A loan is of no use without its deposit addresses.
+		return err
+	}
+	explain := func(err error) error {
+		return cli.Pending(s.ExplainFeeOnTop(session.Explain(err, asset), action.Command, asset))
+	}
+	if o.noWallet {
+		acc, err := s.SendUnsigned(ctx, c, action, s.Quote(ctx, c, action, asset))
 		if err != nil {
 			return explain(err)
 		}
-		ctx, cancel := s.StartTimeout()
-		defer cancel()
-		opened := func(err error) error {
-			return fmt.Errorf("%w\nThe loan was accepted, so do not open it again. To continue, run %s", err, s.LoanCommand(r.Account, "position"))
-		}
-		acc, err := c.Account(ctx, r.Account)
-		if err != nil {
-			return cli.Pending(opened(err))
-		}
-		out := openedLoan{Account: r.Account, Refund: t.RefundTo, Loan: acc.Loan}
-		if err := out.deriveAddresses(ctx, s, c, asset, collateral); err != nil {
-			return opened(err)
-		}
-		err = s.Show(out, func(p *cli.Printer) {
-			p.Row("account", out.Account)
-			p.Row("send collateral to", out.Supply.Pay()+session.OnNetwork(ctx, c, collateral))
-			p.Row("send repayments to", out.Repay.Pay()+session.OnNetwork(ctx, c, asset))
-			p.Row("refunds go to", out.Refund)
-			view.LoanRows(p, acc, nil)
-		})
-		if err != nil {
-			return err
-		}
-		return s.ShowNextStep(ctx, c, acc, true)
+		s.Note("")
+		return showReceipt(ctx, s, c, acc, "", cmp.Or(o.receipt, fmt.Sprintf("loan-%x.txt", action.Command.Account[:4])))
+	}
+	r, err := s.Send(ctx, c, signer, nil, action, preview, o.yes)
+	if err != nil {
+		return explain(err)
+	}
+	ctx, cancel := s.StartTimeout()
+	defer cancel()
+	opened := func(err error) error {
+		return fmt.Errorf("%w\nThe loan was accepted, so do not open it again. To continue, run %s", err, s.LoanCommand(r.Account, "balance"))
+	}
+	acc, err := c.Account(ctx, r.Account)
+	if err != nil {
+		return cli.Pending(opened(err))
+	}
+	out, err := describeLoan(ctx, c, acc, t.RefundTo, asset, collateral)
+	if err != nil {
+		return opened(err)
+	}
+	s.Note("")
+	err = s.Show(out, func(p *cli.Printer) {
+		out.supply.Print(p, "send collateral to", p)
+		view.LoanRows(p, acc, nil)
+		p.Row("refunds go to", out.Refund)
+		p.Row("account", out.Account)
 	})
-	f := cmd.Flags()
-	f.BoolVar(&who.noWallet, "no-wallet", false, "open the loan without a signature; requires --return-to")
-	f.StringVar(&who.receipt, "receipt", "", "with --no-wallet, new file for the loan's receipt (default: loan-ID.txt in the current directory)")
-	f.StringVar(&who.with, "with", "btc", session.WithUsage)
-	session.SignerFlags(cmd, true)
-	session.AlsoFlag(cmd)
-	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
-	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
-	f.StringVar(&to, "to", "", "address that receives the loan")
-	f.StringVar(&back.returnTo, "return-to", "", "address to which the collateral is returned automatically, after repayment or if the loan is not granted")
-	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "address that receives an overpayment, or none to keep it in the account; requires --return-to (default: the address in --to)")
-	f.StringVar(&back.refundTo, "refund-to", "", "address to which the collateral is refunded only if the loan is not granted; an alternative to --return-to")
-	f.StringVar(&maxFee, "max-fee", "", "maximum payout fee, in the borrowed asset (default: the node's suggestion)")
-	f.BoolVar(&feeOnTop, "fee-on-top", false, session.FeeOnTopUsage)
-	f.BoolVar(&yes, "yes", false, session.YesUsage)
-	return cmd
+	if err != nil {
+		return err
+	}
+	s.WarnDeposit(ctx, c, collateral, "collateral")
+	return s.ShowNextStep(ctx, c, acc, &out.supply)
 }
 
 // loanAddresses are the flags that specify where coins go back to. The automatic return has a flag of its

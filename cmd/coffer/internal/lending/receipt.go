@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/receipttext"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -21,14 +22,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// maxReceiptBytes allows for a receipt within a long note or an email.
-const maxReceiptBytes = 1 << 20
-
 const receiptTitle = "Loan receipt"
 
 const receiptAdvice = `Keep this receipt. It is no secret key, and gives nobody control of the loan.
 Before you repay or add collateral, open the link or run "coffer receipt FILE", because the debt
-grows and the addresses can change. Do the same to get back collateral that arrived too late.`
+grows, and the addresses and their limits can change. Do the same to get back collateral that
+arrived too late.`
 
 func newReceiptCmd() *cobra.Command {
 	var file string
@@ -47,50 +46,42 @@ link, and this command restores it so that they are.`,
 		if err := cli.CheckOutput("--out", file, userfile.Unused); err != nil {
 			return err
 		}
-		c, err := s.Pinned(ctx)
-		if err != nil {
-			return err
-		}
-		document, err := readIfFile(args[0])
-		if err != nil {
-			return err
-		}
-		terms, err := c.ReadReceipt(ctx, document)
-		if errors.Is(err, client.ErrNoReceipt) && document == args[0] {
-			terms, err = findReceipt(ctx, c, args[0])
-		}
-		if err != nil {
-			return err
-		}
-		account, err := c.Account(ctx, fmt.Sprintf("%x", terms.Command.Account))
-		if client.IsCode(err, "UNKNOWN_ACCOUNT") || err == nil && account.Loan == nil {
-			s.Warn("The cluster does not have this loan, so its receipt is submitted again.")
-			for _, to := range terms.Command.Payees() { // No other address can receive the refund.
-				c.AllowDoubtfulPayee(to)
-			}
-			account, err = c.SubmitUnsigned(ctx, terms)
-		}
-		if err != nil {
-			return cli.Pending(err)
-		}
-		s.Warn(session.AnybodysLoan)
-		return showReceipt(ctx, s, c, account, document, file)
+		return openReceipt(ctx, s, args[0], file)
 	})
 	session.PinFlag(cmd)
 	cmd.Flags().StringVar(&file, "out", "", "new file in which to save the receipt")
 	return cmd
 }
 
-// readIfFile returns the text of the file with this name, or the name itself if there is no such file.
-func readIfFile(name string) (string, error) {
-	if info, _ := os.Stat(name); info == nil {
-		return name, nil
+// openReceipt shows the unsigned loan that a file, a link or an ID names, and restores it if it was pruned.
+func openReceipt(ctx context.Context, s *session.Session, name, file string) error {
+	c, err := s.Pinned(ctx)
+	if err != nil {
+		return err
 	}
-	b, err := userfile.Read(name, maxReceiptBytes)
-	if converted, err := typed.UTF8(b); err == nil { // The terms are ASCII, so other encodings work as they are.
-		b = converted
+	document, err := cli.ReadIfFile(name)
+	if err != nil {
+		return err
 	}
-	return string(b), err
+	terms, err := c.ReadReceipt(ctx, document)
+	if errors.Is(err, client.ErrNoReceipt) && document == name {
+		terms, err = findReceipt(ctx, c, name)
+	}
+	if err != nil {
+		return err
+	}
+	account, err := c.Account(ctx, fmt.Sprintf("%x", terms.Command.Account))
+	if client.IsCode(err, "UNKNOWN_ACCOUNT") || err == nil && account.Loan == nil {
+		s.Warn("The cluster does not have this loan, so its receipt is submitted again.")
+		for _, to := range terms.Command.Payees() { // No other address can receive the refund.
+			c.AllowDoubtfulPayee(to)
+		}
+		account, err = c.SubmitUnsigned(ctx, terms)
+	}
+	if err != nil {
+		return cli.Pending(err)
+	}
+	return showReceipt(ctx, s, c, account, document, file)
 }
 
 // findReceipt returns the verified terms of the loan that an account's or a transaction's ID names.
@@ -120,8 +111,8 @@ func findReceipt(ctx context.Context, c *client.Client, name string) (client.Act
 	return client.Action{}, cli.Usagef("the transaction involves several accounts, so pass one of them: %s", strings.Join(ids, ", "))
 }
 
-// showReceipt prints an unsigned loan, which the user has named by document. If file is not empty, it first
-// saves the receipt there.
+// showReceipt prints an unsigned loan, which the user has named by document, or has just opened if that is empty. If
+// file is not empty, it first saves the receipt there.
 func showReceipt(ctx context.Context, s *session.Session, c *client.Client, account *client.Account, document, file string) error {
 	terms, err := c.TermsOf(ctx, account)
 	if err != nil {
@@ -132,68 +123,96 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 	if err != nil {
 		return err
 	}
-	asset, collateral := assets[t.Pool], assets[t.CollateralPool]
-	out := openedLoan{Account: fmt.Sprintf("%x", t.Account), Refund: t.RefundTo.String(), Loan: account.Loan, Receipt: terms.Text, Link: c.ReceiptLink(terms)}
-	if err := out.deriveAddresses(ctx, s, c, asset, collateral); err != nil {
+	out, err := describeLoan(ctx, c, account, t.RefundTo.String(), assets[t.Pool], assets[t.CollateralPool])
+	if err != nil {
 		return err
 	}
-	takesCoins := account.Loan.Status != "expired"
-	if takesCoins && strings.Contains(document, receiptTitle) && (!strings.Contains(document, out.Supply.Pay()) || !strings.Contains(document, out.Repay.Pay())) {
-		s.Warn("The addresses in this file are outdated or were changed. Use only those below.")
-	}
-	onLoan, onCollateral := session.OnNetwork(ctx, c, asset), session.OnNetwork(ctx, c, collateral)
-	exact := func(a address.Amount) string { return cli.Exact(a.Units, a.Decimals, a.Symbol) }
-	rows := func(p *cli.Printer) {
-		p.Row("account", out.Account)
-		p.Row("cluster", t.Cluster)
-		p.Row("amount", exact(t.Amount)+onLoan+", less a fee of at most "+exact(t.MaxFee))
-		p.Row("collateral", exact(t.Collateral)+onCollateral)
-		p.Row("loan is paid to", t.To.Address)
-		p.Row("collateral returns to", t.RefundTo.Address)
-		switch {
-		case t.OverpaymentTo.Address != "":
-			p.Row("overpayment returns to", t.OverpaymentTo.Address)
-		case t.RefundTo.CanSign():
-			p.Row("overpayment", "is not returned unless the return address signs a withdrawal")
-		default:
-			p.Row("overpayment", "is lost, because the return address cannot sign a withdrawal")
-		}
-		if takesCoins {
-			p.Row("send or add collateral at", out.Supply.Pay()+onCollateral)
-			p.Row("send repayments to", out.Repay.Pay()+onLoan)
-		}
-	}
+	out.Receipt, out.Link = terms.Text, c.ReceiptLink(terms)
 	if file != "" {
-		text := bytes.NewBufferString(receiptTitle + "\n\n")
-		p := cli.NewPrinter(text)
-		rows(p)
-		p.Row("collateral deadline", account.Loan.Until.UTC().Format(time.RFC3339))
-		if limit := view.ReturnFeeLimit(account); limit != "" {
-			p.Row("return fee limit", limit)
-		}
-		_ = p.Flush() // A buffer does not fail.
-		text.WriteString("\n" + receiptAdvice + "\n\n" + out.Link + "\n\nThe link contains this text, which you can also type into a file:\n\n" + terms.Text + "\n")
-		if err := userfile.Write(file, text.Bytes(), userfile.Unused); err != nil {
+		if err := userfile.Write(file, receiptFile(account, t, out), userfile.Unused); err != nil {
 			return fmt.Errorf("save the receipt: %w", err)
 		}
 	}
-	if !cli.IsZero(account.Loan.Missing) {
-		_, _ = fmt.Fprintln(s.Cmd.ErrOrStderr(), strings.ReplaceAll(client.UnsignedLoanNoticeFor(t.RefundTo), ". ", ".\n")+".") // Scripts get this warning too.
-	}
+	owes := account.HasDebt()
+	takesCoins := owes || awaitsGrant(account)
 	err = s.Show(out, func(p *cli.Printer) {
-		rows(p)
-		summary := view.SummaryOrNone(ctx, c, account)
+		if takesCoins {
+			out.supply.Print(p, collateralLabel, p)
+		}
+		if owes {
+			out.repay.Print(p, repaymentLabel, p)
+		}
+		summary, pools := view.SummaryOrNone(ctx, c, account), view.PoolsOrNone(ctx, c)
 		view.LoanRows(p, account, summary)
+		termRows(p, t, out)
 		if file != "" {
 			p.Row("receipt", "saved in "+file+", with a link to the loan's page")
 		}
-		if account.HasDebt() {
-			view.PositionRows(p, account.Health, view.PoolsOrNone(ctx, c))
+		if view.Balances(p, account, pools, s.Reader(account)); owes {
+			view.HealthRows(p, account.Health)
+			view.LimitRows(p, account, pools, s.Reader(account))
 		}
 		view.SummaryRows(p, summary)
 	})
 	if err != nil {
 		return err
 	}
-	return s.ShowNextStep(ctx, c, account, true)
+	if takesCoins {
+		warnOfReceipt(ctx, s, c, account, out, document)
+	}
+	if !cli.IsZero(account.Loan.Missing) {
+		_, _ = fmt.Fprintln(s.Cmd.ErrOrStderr(), strings.ReplaceAll(client.UnsignedLoanNoticeFor(t.RefundTo), ". ", ".\n")+".") // Scripts get this warning too.
+	}
+	return s.ShowNextStep(ctx, c, account, &out.supply)
+}
+
+// warnOfReceipt prints the warnings for the addresses that showReceipt has printed.
+func warnOfReceipt(ctx context.Context, s *session.Session, c *client.Client, account *client.Account, l openedLoan, document string) {
+	s.WarnDeposit(ctx, c, l.supply.Asset, "collateral")
+	if account.HasDebt() {
+		s.WarnDeposit(ctx, c, l.repay.Asset, "repayment")
+	}
+	if document == "" {
+		return
+	}
+	s.Warn(session.AnybodysLoan)
+	if text := receipttext.Plain(document); strings.Contains(text, receipttext.Plain(receiptTitle)) && (!strings.Contains(text, l.supply.Pay()) || !strings.Contains(text, l.repay.Pay())) {
+		s.Warn("The addresses in this file are outdated or were changed. Use only those that this command prints.")
+	}
+}
+
+const collateralLabel, repaymentLabel = "send or add collateral at", "send repayments to"
+
+// termRows shows the terms to which an unsigned loan's addresses commit.
+func termRows(p *cli.Printer, t address.Command, l openedLoan) {
+	p.Row("account", l.Account)
+	p.Row("cluster", t.Cluster)
+	p.Row("amount", l.repay.Exact(t.Amount.Units)+", less a fee of at most "+cli.Exact(t.MaxFee.Units, t.MaxFee.Decimals, t.MaxFee.Symbol))
+	p.Row("collateral", l.supply.Exact(t.Collateral.Units))
+	p.Row("loan is paid to", t.To.Address)
+	p.Row("collateral returns to", t.RefundTo.Address)
+	switch {
+	case t.OverpaymentTo.Address != "":
+		p.Row("overpayment returns to", t.OverpaymentTo.Address)
+	case t.RefundTo.CanSign():
+		p.Row("overpayment", "is not returned unless the return address signs a withdrawal")
+	default:
+		p.Row("overpayment", "is lost, because the return address cannot sign a withdrawal")
+	}
+}
+
+// receiptFile returns the text that the borrower keeps. It leaves out the limits of the addresses, which change.
+func receiptFile(account *client.Account, t address.Command, l openedLoan) []byte {
+	text := bytes.NewBufferString(receiptTitle + "\n\n")
+	p, limits := cli.NewPrinter(text), cli.NewPrinter(io.Discard)
+	termRows(p, t, l)
+	if account.Loan.Status != "expired" {
+		l.supply.Print(p, collateralLabel, limits)
+		l.repay.Print(p, repaymentLabel, limits)
+	}
+	p.Row("collateral deadline", account.Loan.Until.UTC().Format(time.RFC3339))
+	p.Optional("return fee limit", view.ReturnFeeLimit(account))
+	_ = p.Flush() // A buffer does not fail.
+	text.WriteString("\n" + receiptAdvice + "\n\n" + l.Link + "\n\nThe link contains this text, which you can also type into a file:\n\n" + l.Receipt + "\n")
+	return text.Bytes()
 }

@@ -1,14 +1,17 @@
 package lending
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -20,6 +23,7 @@ type repayment struct {
 	Owed    string         `json:"owed"`
 	Send    string         `json:"send"` // the typed amount, or the debt plus a margin for interest; a surplus is supplied
 	Address client.Address `json:"address"`
+	Limits  session.Limits `json:"limits"`
 
 	Quote *client.DepositQuote `json:"quote,omitempty"` // of the whole debt; nodes of earlier releases give none
 }
@@ -27,66 +31,55 @@ type repayment struct {
 func newRepayCmd() *cobra.Command {
 	var w session.Who
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "repay [AMOUNT] ASSET", Short: "Show how much to send, and where, to repay a debt",
+		Use: "repay [AMOUNT] [ASSET]", Short: "Show how much to send, and where, to repay a debt",
 		Long: `You repay a debt by sending coins to the account's repay address, so this command signs nothing.
 Without AMOUNT, it shows the amount that clears the debt, less any repayments that are already on
 their way. The amount allows for network fees, and for interest at the pool's highest rate during
 the hour in which you can send it and until it is credited. Any surplus is supplied.
 
-To repay a simple or escrow loan, pass its ID to --account. Otherwise the command lists the wallet's
-open loans on standard error, with the command that repays each. For an escrow loan, the amount
-includes at least an extra day's interest, and you can claim the surplus with coffer claim.
+If your wallet has one debt, you need no arguments. Otherwise the command lists its loans, and you
+select one with --account. With ASSET and --json, it never selects a loan for you. For an escrow
+loan, the amount includes at least an extra day's interest, and coffer claim returns the surplus.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
-		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
-		Args:    cli.Args(cobra.RangeArgs(1, 2)),
+		Example: "  coffer repay\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
+		Args:    cli.Args(cobra.MaximumNArgs(2)),
 	}, true, w.NamingLoans("repay", func(ctx context.Context, s *session.Session, a []string) error {
-		c, id, err := w.Look(ctx, s)
-		if err != nil {
-			return err
-		}
-		asset, err := c.AssetNamed(ctx, a[len(a)-1])
+		amount, assetName := amountAndAsset(a)
+		c, acc, asset, err := debtToRepay(ctx, s, &w, assetName)
 		if err != nil {
 			return err
 		}
 		part := typed.Max
-		if len(a) == 2 {
-			if part, err = cli.UnitsOrMax(a[0], asset); err != nil {
+		if len(a) == 2 || amount != "" {
+			if part, err = cli.UnitsOrMax(amount, asset); err != nil {
 				return err
 			}
 		}
-		acc, err := c.Account(ctx, id)
-		if err != nil {
-			return err
-		}
-		if err := s.WarnOfUnsignedLoan(ctx, c, acc); err != nil {
-			return err
-		}
-		out := repayment{Account: acc.ID, Asset: asset.ID}
-		for _, p := range acc.Health.Positions {
-			if p.Pool == asset.ID {
-				out.Owed, out.Send, out.Quote = p.Owed, p.FullRepay, p.Repayment
-			}
-		}
+		x := session.PositionIn(acc, asset.ID)
+		out := repayment{Account: acc.ID, Asset: asset.ID, Owed: x.Owed, Send: x.FullRepay, Quote: x.Repayment}
 		if e := acc.Escrow; e != nil && e.Phase != client.EscrowActive {
 			return fmt.Errorf("this escrow loan cannot be repaid now, because it is %s.\n%s", view.EscrowState(*e), s.EscrowStep(*e))
 		}
 		if cli.IsZero(out.Owed) {
 			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
+		var notes []string
 		if part != typed.Max {
-			out.Send = partialRepayment(s, part, out.Quote, asset)
+			out.Send, notes = partialRepayment(part, out.Quote, asset)
 		}
-		if out.Address, err = c.DepositAddress(ctx, acc.ID, asset, client.Repay); err != nil {
+		d, warn, err := verifiedDeposit(ctx, s, c, acc, asset, client.Repay)
+		if err != nil {
 			return err
 		}
+		out.Address, out.Limits = d.Address, d.Limits
 		defer s.ShowAfterRepayment(acc, out.Quote)
-		s.WarnDeposit(ctx, c, asset, client.Repay)
+		defer warn()
 		return s.Show(out, func(p *cli.Printer) {
-			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
-			switch send := cli.Exact(out.Send, asset.Decimals, asset.Symbol) + session.OnNetwork(ctx, c, asset); {
+			switch send := d.Exact(out.Send); {
 			case part != typed.Max:
 				p.Row("send", send)
+				p.Remark(strings.Join(notes, " "))
 			case out.Quote == nil:
 				p.Row("send", send+" within an hour to clear the debt")
 			default:
@@ -99,26 +92,82 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}
 			}
-			p.Row("to", out.Address.Pay())
+			d.Print(p, "to", p)
+			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
 		})
 	}))
 	w.Flags(cmd)
 	return cmd
 }
 
-// partialRepayment returns the amount that was typed, or the smallest transfer that is credited if that is
-// more. It also reports what is deducted from it.
-func partialRepayment(s *session.Session, units string, q *client.DepositQuote, asset client.Asset) string {
-	if q == nil {
-		return units
+// debtToRepay returns the account and the asset of a repayment. The name of the asset may be empty.
+func debtToRepay(ctx context.Context, s *session.Session, w *session.Who, name string) (c *client.Client, a *client.Account, asset client.Asset, err error) {
+	if name == "" {
+		return onlyDebt(ctx, s, w)
 	}
-	wanted, _ := fixed.Parse(units)
-	if least, err := fixed.Parse(q.Minimum); err == nil && wanted.Less(least) {
-		s.Note("%s is too small to be credited, so the minimum is shown instead.", cli.Exact(units, asset.Decimals, asset.Symbol))
+	c, id, err := w.Look(ctx, s)
+	if err != nil {
+		return nil, nil, asset, err
+	}
+	a, err = c.Account(ctx, id)
+	if w.Account == "" && !s.JSON && (client.IsCode(err, "UNKNOWN_ACCOUNT") || err == nil && !a.HasDebt()) { // Scripts must name a loan.
+		if h, failed := w.Holdings(ctx, s); failed == nil && len(indebted(h)) == 1 && w.IsOfSelectedKey(indebted(h)[0]) {
+			a, err = w.SelectOne(s, indebted(h), "repay")
+		}
+	}
+	asset, unknown := assetAmong(ctx, c, name, debtsOf(a))
+	return c, a, asset, cmp.Or(unknown, err)
+}
+
+// onlyDebt returns the one debt that the wallet or the named account has.
+func onlyDebt(ctx context.Context, s *session.Session, w *session.Who) (c *client.Client, a *client.Account, asset client.Asset, err error) {
+	h, err := w.Holdings(ctx, s)
+	if err != nil {
+		return nil, nil, asset, err
+	}
+	if len(indebted(h)) == 0 {
+		return nil, nil, asset, errors.New("there is nothing to repay, because nothing is owed")
+	}
+	if a, err = w.SelectOne(s, indebted(h), "repay"); err != nil {
+		return nil, nil, asset, err
+	}
+	pools := debtsOf(a)
+	if len(pools) != 1 {
+		return nil, nil, asset, cli.Usagef("the account owes several assets, so name one: %s", strings.Join(pools, " or "))
+	}
+	asset, err = h.Client.AssetNamed(ctx, pools[0])
+	return h.Client, a, asset, err
+}
+
+func indebted(h session.Holdings) []session.WalletLoan {
+	return slices.DeleteFunc(slices.Clone(h.Open), func(l session.WalletLoan) bool { return !l.HasDebt() })
+}
+
+// debtsOf returns the pools in which an account owes something. The account may be nil.
+func debtsOf(a *client.Account) (pools []string) {
+	if a == nil {
+		return nil
+	}
+	for _, x := range a.Health.Positions {
+		if !cli.IsZero(x.Owed) {
+			pools = append(pools, cli.Name(x.Pool))
+		}
+	}
+	return pools
+}
+
+// partialRepayment returns the amount that was typed, or the smallest transfer that is credited if that is
+// more. The notes also say what is deducted from it.
+func partialRepayment(units string, q *client.DepositQuote, asset client.Asset) (_ string, notes []string) {
+	if q == nil {
+		return units, nil
+	}
+	if cli.IsLess(units, q.Minimum) {
+		notes = append(notes, cli.Exact(units, asset.Decimals, asset.Symbol)+" is too small to be credited, so the minimum is shown instead.")
 		units = q.Minimum
 	}
 	if q.Fee != "0" {
-		s.Note("A network fee of about %s is deducted, and the rest reduces the debt.", cli.HumanUp(q.Fee, asset.Decimals, asset.Symbol))
+		notes = append(notes, "A network fee of about "+cli.HumanUp(q.Fee, asset.Decimals, asset.Symbol)+" is deducted, and the rest reduces the debt.")
 	}
-	return units
+	return units, notes
 }

@@ -97,6 +97,10 @@ type botSupply struct {
 type botAddress struct {
 	Asset   string `json:"asset"`
 	Address string `json:"address"`
+	Minimum string `json:"minimum,omitempty"`
+	Room    string `json:"room,omitempty"`
+
+	deposit session.Deposit
 }
 
 // bot is the liquidator at work.
@@ -388,14 +392,16 @@ func (b *bot) fund(ctx context.Context) error {
 		if !b.assets[id].Pool {
 			continue
 		}
-		a, err := b.Liquidator.Client.DepositAddress(ctx, b.Account, b.assets[id], client.Supply)
+		d, err := session.DepositAddress(ctx, b.Liquidator.Client, &client.Account{ID: b.Account}, b.assets[id], client.Supply)
 		if err != nil {
 			return err
 		}
-		b.WarnDeposit(ctx, b.Liquidator.Client, b.assets[id], id)
-		e.Addresses = append(e.Addresses, botAddress{id, a.Pay()})
+		e.Addresses = append(e.Addresses, botAddress{id, d.Pay(), d.Minimum, d.Room, d})
 	}
 	b.say(e)
+	for _, x := range e.Addresses {
+		b.WarnDeposit(ctx, b.Liquidator.Client, x.deposit.Asset, x.Asset)
+	}
 	return b.lost
 }
 
@@ -427,11 +433,15 @@ func (b *bot) words(e botEvent) string {
 		}
 		return "watching with " + strings.Join(has, ", ") + " in account " + e.Account
 	case "fund":
-		s := "to fund account " + e.Account + ", send the borrowed assets to:"
+		var list strings.Builder
+		p := cli.NewPrinter(&list)
 		for _, x := range e.Addresses {
-			s += "\n  " + x.Asset + "  " + x.Address
+			x.deposit.Print(p, x.Asset, p)
 		}
-		return s + "\nTo fill float offers, also send the native coin of the token's chain (ETH or SOL)."
+		_ = p.Flush() // A builder does not fail.
+		return "to fund account " + e.Account + ", send the borrowed assets to:\n" + list.String() +
+			"To fill float offers, also send the native coin of the token's chain (ETH or SOL).\n" +
+			"A deposit that exceeds the room is suspended, but can pay for liquidations from protocol version 5 on."
 	case "liquidated":
 		l := e.Liquidated
 		if l.WrittenOff != "" {

@@ -13,7 +13,6 @@ var (
 		whatToDo, "Add collateral or repay part of the debt.",
 		` with "coffer repay"`, "",
 		`"coffer claim" sends it back`, "You can claim it on the loan page",
-		`, and "coffer claim" sends the coins back`, "",
 		`your accounts with "coffer activities"`, "the loan page",
 		`Run "coffer escrow release"`, "Release them",
 		`"coffer escrow exit" recovers`, "you can recover",

@@ -35,7 +35,7 @@ func TrialMessage() Message {
 
 const (
 	timeLayout = "2006-01-02 15:04 UTC"
-	whatToDo   = `Add collateral or repay part of the debt: "coffer deposit-address" and "coffer repay" show where to send coins.`
+	whatToDo   = `Add collateral or repay part of the debt: "coffer top-up" and "coffer repay" show where to send coins.`
 )
 
 var (
@@ -190,7 +190,7 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		}
 		out.Kind, out.Title, out.Urgent = "set-aside", "a deposit was suspended", true
 		out.Text = fmt.Sprintf("Your deposit of %s was not credited. It was suspended%s, and does not count as collateral.\n"+
-			`"coffer activities" shows what you can do, and "coffer claim" sends the coins back.`, amount, because)
+			`"coffer balance" shows how and when you get the coins back.`, amount, because)
 	case e.Name == ledger.EventLiquidated:
 		out.Title, out.Urgent = "your loan was liquidated", true
 		out.Text = m.liquidation(e) + fmt.Sprintf("\n\"coffer explain %d\" shows the calculation.", f.LogIndex)

@@ -140,46 +140,48 @@ func requestWhy(ctx context.Context, s *session.Session, c *client.Client, id, a
 	if err != nil {
 		return err
 	}
-	return s.Show(w, func(p *cli.Printer) {
-		p.Row("request", w.Request)
-		if w.Code == "" { // Otherwise the result includes it.
-			p.Row("state", w.State)
+	return s.Show(w, func(p *cli.Printer) { requestRows(p, w) })
+}
+
+func requestRows(p *cli.Printer, w *client.RequestWhy) {
+	p.Row("request", w.Request)
+	if w.Code == "" { // Otherwise the result includes it.
+		p.Row("state", w.State)
+	}
+	if w.Action != "" {
+		what := w.Action
+		switch {
+		case w.Amount == "max":
+			what += " max " + w.Symbol
+		case w.Action == address.ActionReturnToken:
+			what += ", with the fee from " + w.Pool
+		case w.Symbol != "":
+			what += " " + cli.Unrounded(w.Amount, w.Decimals, w.Symbol)
 		}
-		if w.Action != "" {
-			what := w.Action
-			switch {
-			case w.Amount == "max":
-				what += " max " + w.Symbol
-			case w.Action == address.ActionReturnToken:
-				what += ", with the fee from " + w.Pool
-			case w.Symbol != "":
-				what += " " + cli.Unrounded(w.Amount, w.Decimals, w.Symbol)
-			}
-			p.Row("requested", what)
+		p.Row("requested", what)
+	}
+	if w.Code != "" {
+		view.ResultRows(p, w.Code, w.LogIndex)
+	}
+	p.Row("details", w.Detail)
+	if w.Limit != "" || w.Found != "" {
+		p.Row("raw figures", fmt.Sprintf("limit %s, actual %s", cli.OrDash(w.Limit), cli.OrDash(w.Found)))
+	}
+	p.Optional("hint", w.Accepted)
+	if w.MostNow != "" {
+		p.Row("maximum now", cli.Human(w.MostNow, w.Decimals, w.Symbol))
+	}
+	if w.State == "refused" {
+		if w.NonceUsed {
+			p.Row("next nonce", fmt.Sprintf("%d (sign a new request to try again)", w.NextNonce))
+		} else {
+			p.Row("next nonce", fmt.Sprintf("%d (this request did not consume a nonce)", w.NextNonce))
 		}
-		if w.Code != "" {
-			view.ResultRows(p, w.Code, w.LogIndex)
-		}
-		p.Row("details", w.Detail)
-		if w.Limit != "" || w.Found != "" {
-			p.Row("raw figures", fmt.Sprintf("limit %s, actual %s", cli.OrDash(w.Limit), cli.OrDash(w.Found)))
-		}
-		p.Optional("hint", w.Accepted)
-		if w.MostNow != "" {
-			p.Row("maximum now", cli.Human(w.MostNow, w.Decimals, w.Symbol))
-		}
-		if w.State == "refused" {
-			if w.NonceUsed {
-				p.Row("next nonce", fmt.Sprintf("%d (sign a new request to try again)", w.NextNonce))
-			} else {
-				p.Row("next nonce", fmt.Sprintf("%d (this request did not consume a nonce)", w.NextNonce))
-			}
-		}
-		if w.Outflow != nil {
-			p.Row("payout", w.Outflow.Outflow)
-			whyRows(p, w.Outflow)
-		}
-	})
+	}
+	if w.Outflow != nil {
+		p.Row("payout", w.Outflow.Outflow)
+		whyRows(p, w.Outflow)
+	}
 }
 
 const requestAccountUsage = "account that made the request, needed if the node does not remember the request"
@@ -240,19 +242,24 @@ func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, ac
 	if err != nil {
 		return err
 	}
-	return s.Show(w, func(p *cli.Printer) {
-		p.Row("deposit", w.Inflow)
-		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
-		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, max(w.Required, w.CollateralDepth)))
-		p.Row("details", w.Detail)
-		asset := assetOrUnits(ctx, c, f.Asset)
-		shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))
-		waitingRows(p, w.WaitingFor)
-		if w.Sweep != nil {
-			p.Row("swept by transfer", w.Sweep.Outflow)
-			whyRows(p, w.Sweep)
-		}
-	})
+	return s.Show(w, func(p *cli.Printer) { depositRows(ctx, p, c, f, w) })
+}
+
+// depositRows shows a deposit and what it waits for.
+func depositRows(ctx context.Context, p *cli.Printer, c *client.Client, f *client.InflowDetail, w *client.InflowWhy) {
+	asset := assetOrUnits(ctx, c, f.Asset)
+	p.Row("deposit", w.Inflow)
+	p.Row("amount", cli.Unrounded(f.Amount, asset.Decimals, asset.Symbol))
+	p.Optional("purpose", f.Purpose)
+	p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
+	p.Row("confirmations", fmt.Sprintf("%d of %d", min(w.Confirmations, max(w.Required, w.CollateralDepth)), max(w.Required, w.CollateralDepth)))
+	p.Row("details", w.Detail)
+	shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))
+	waitingRows(p, w.WaitingFor)
+	if w.Sweep != nil {
+		p.Row("swept by transfer", w.Sweep.Outflow)
+		whyRows(p, w.Sweep)
+	}
 }
 
 // assetOrUnits looks up an asset. If that fails, its amounts are shown in base units.

@@ -1,20 +1,15 @@
 package queries
 
 import (
-	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -25,9 +20,10 @@ func newHistoryCmd() *cobra.Command {
 	var cursor, from, to string
 	var limit int
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "history", Short: "Show or export an account's history, with prices and fees",
-		Long: `Shows the account's history as far back as the node keeps it, newest first. The first column is
-the number of the log entry. Use --cursor to continue where a page ended.
+		Use: "history", Short: "List your deposits, payouts and other events, or export them",
+		Long: `Shows the account's history as far back as the node keeps it, newest first. Each deposit and payout
+has one row, with its progress and anything that you need to do. The first column is the number of
+the log entry. Use --cursor to continue where a page ended.
 
 --csv exports the whole history, unless you pass --limit. A payout has one row for each state that
 it passed through, so add up only the rows whose "final" column is true.
@@ -67,6 +63,10 @@ For another time zone, give the times at which the period begins and ends, with 
 			limit = 0
 		}
 		h, err := c.History(ctx, id, cursor, limit)
+		if client.IsCode(err, "UNKNOWN_ACCOUNT") && !asCSV && !statement && !s.JSON && of.SelectOnlyLoan(ctx, s) {
+			id = of.Account
+			h, err = c.History(ctx, id, cursor, limit)
+		}
 		if err != nil {
 			return err
 		}
@@ -76,27 +76,7 @@ For another time zone, give the times at which the period begins and ends, with 
 		case statement:
 			return statementCSV(s, h)
 		}
-		return s.Show(h, func(p *cli.Printer) {
-			p.Row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
-			for _, x := range h.Rows {
-				if x.Kind == client.KindMissingHistory {
-					p.Row("–", x.Time.Format(time.RFC3339), "missing history", "–", "–")
-					p.Under("this node has no records of " + client.MissingPeriod(x.Note))
-					continue
-				}
-				name, why := what(x)
-				p.Row(x.LogIndex, x.Time.Format(time.RFC3339), name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(view.PayoutStates.Of(x.State)))
-				price, fee := "", ""
-				if x.Price != "" {
-					price = "price " + cli.CoinPrice(x.Price)
-				}
-				if x.Fee != "" {
-					fee = "fee " + cli.Unrounded(x.Fee, x.Decimals, x.Symbol)
-				}
-				p.Under(why, reference(x), price, fee)
-			}
-			pageRows(p, h.Next, h.Since)
-		})
+		return s.Show(h, func(p *cli.Printer) { historyTable(ctx, p, c, id, cursor, limit, h) })
 	}))
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV with amounts in base units")
 	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for spreadsheets and tax tools, with signed amounts in whole coins and USD values")
@@ -123,54 +103,6 @@ func accountOrOwn(ctx context.Context, s *session.Session, of session.Who) (*cli
 		return c, account, nil
 	}
 	return of.Look(ctx, s)
-}
-
-// what a row is about, and why it came to less than that.
-func what(x client.HistoryRow) (name, why string) {
-	switch {
-	case x.Kind == "suspense":
-		return view.EventLabel(x.Kind), view.SuspenseReason(x.Note)
-	case x.Kind == "request" && x.Code != "OK":
-		return x.Kind + " " + x.Note, view.Verdict(x.Code)
-	case x.Kind == "request":
-		return x.Kind + " " + x.Note, ""
-	case x.Kind == ledger.EventReturnRequested:
-		return "token return fee", x.Note
-	case x.Kind == ledger.EventEscrowClosed, x.Kind == ledger.EventEscrowExpired:
-		return view.EventLabel(x.Kind), view.EscrowEndings.Of(x.Note)
-	case x.Kind == ledger.EventReturnEnded:
-		return view.EventLabel(x.Kind), view.ReturnResults.Of(x.Note)
-	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):
-		return view.EventLabel(x.Kind), balanceChange(x)
-	}
-	return view.EventLabel(x.Kind), ""
-}
-
-// balanceChange describes a row that changed one balance.
-func balanceChange(x client.HistoryRow) string {
-	name, change := "supply", x.SuppliedChange
-	switch {
-	case x.OwedChange != "":
-		name, change = "debt", x.OwedChange
-	case x.SuspenseChange != "":
-		name, change = "suspended deposits", x.SuspenseChange
-	}
-	if strings.HasPrefix(change, "-") {
-		return "deducted from " + name
-	}
-	return "added to " + name
-}
-
-func reference(x client.HistoryRow) string {
-	switch {
-	case x.TxID != "":
-		return x.TxID
-	case x.Outflow != 0:
-		return "payout " + strconv.FormatUint(x.Outflow, 10)
-	case x.Request != "":
-		return x.Request
-	}
-	return x.Inflow
 }
 
 // historyCSV writes the page with the columns of the HTTP form.
@@ -280,10 +212,7 @@ expired. A credited deposit or repayment can remain active there.`,
 		}
 		warnIfIncomplete(s, len(l.Activities), limit, l.Next)
 		return s.Show(l, func(p *cli.Printer) {
-			p.Row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
-			for _, x := range append(l.Local, l.Activities...) {
-				activityRow(p, x)
-			}
+			view.ActivityTable(p, append(l.Local, l.Activities...))
 			pageRows(p, l.Next, l.Since)
 		})
 	}))
@@ -310,50 +239,4 @@ func pageRows(p *cli.Printer, next string, since uint64) {
 	if since > 1 {
 		p.Row(fmt.Sprintf("This node's history is complete from log entry %d onward.", since))
 	}
-}
-
-func activityRow(p *cli.Printer, x client.Activity) {
-	confirmations := "–"
-	x.Required = max(x.Required, x.CollateralDepth)
-	if x.Required > 0 {
-		confirmations = fmt.Sprintf("%d/%d", min(x.Confirmations, x.Required), x.Required)
-	}
-	reference := x.TxID
-	switch {
-	case x.Liquidation != 0:
-		reference = fmt.Sprintf("liquidation %d", x.Liquidation)
-	case x.Outflow != 0 && x.Inflow == "":
-		reference = fmt.Sprintf("payout %d", x.Outflow)
-	case x.Inflow != "":
-		reference = x.Inflow
-	}
-	todo := x.Detail
-	if r := x.Return; r != nil {
-		todo = fmt.Sprintf("the fee for %s base units of token %s on %s: %s", r.Units, r.Token, r.Chain, cmp.Or(r.Detail, "in progress"))
-	}
-	if x.Shortfall != nil && x.Kind != "loan" { // A loan's Detail names the amount, which is in another asset.
-		decimals, symbol := x.Decimals, x.Symbol
-		if x.Shortfall.TopUp {
-			todo = fmt.Sprintf("%s short of the minimum of %s: %s", cli.Exact(x.Shortfall.Missing, decimals, symbol), cli.Exact(x.Shortfall.Minimum, decimals, symbol), todo)
-			if until := x.Shortfall.ValidUntil; until != nil {
-				todo += ". This amount is valid until " + until.Format(time.RFC3339)
-			}
-		} else { // to send what is missing would be a second deposit that is too small
-			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", cli.Exact(x.Shortfall.Minimum, decimals, symbol), todo)
-		}
-	}
-	p.Row(x.Time.Format(time.RFC3339), view.EventLabel(x.Kind), cli.Unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
-	p.Under(reference, todo)
-}
-
-// activityStatus names the status of an activity. The API calls a credited deposit or repayment
-// active, but nothing more happens to it once it is final.
-func activityStatus(x client.Activity) string {
-	switch {
-	case x.State != "CREDITED" || x.Status != "active":
-		return view.Statuses.Of(x.Status)
-	case x.Confirmations < x.Required:
-		return "confirming"
-	}
-	return "completed"
 }

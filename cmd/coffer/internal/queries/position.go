@@ -20,8 +20,7 @@ func newPositionCmd() *cobra.Command {
 	var wait, summaryOnly bool
 	var deposit string
 	cmd := session.ClientCommand(&cobra.Command{
-		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
-		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
+		Use: "position", Short: "Show one account's balances, health factor and limits",
 		Long: `Shows the position of your account, with a row for each asset that it holds or owes. Each simple
 or escrow loan has its own account, so the command also lists the open loans of all your wallet's
 keys on standard error, with the command that shows each.
@@ -74,14 +73,16 @@ need an hour, so pass --timeout 2h.`,
 		err = s.Show(a.Health, func(p *cli.Printer) {
 			summary := view.SummaryOrNone(ctx, c, a)
 			view.LoanRows(p, a, summary)
-			view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
+			pools := view.PoolsOrNone(ctx, c)
+			view.PositionRows(p, a, pools, s.Reader(a))
+			view.LimitRows(p, a, pools, s.Reader(a))
 			view.OfferRows(p, a)
 			view.SummaryRows(p, summary)
 		})
 		if err != nil {
 			return err
 		}
-		return s.ShowNextStep(ctx, c, a, false)
+		return s.ShowNextStep(ctx, c, a, nil)
 	}))
 	w.Flags(cmd)
 	cmd.Flags().BoolVar(&summaryOnly, "summary", false, "show only how the balances came about, including interest and liquidations")
@@ -132,7 +133,7 @@ func checkCredited(ctx context.Context, c *client.Client, account, id string) er
 	}
 	for _, in := range deposits.Inflows {
 		if (in.ID == id || ledger.DepositTransaction(in.ID) == id) && in.State != "CREDITED" && in.MergedInto == "" {
-			return fmt.Errorf("the deposit has not been credited: see coffer explain %s", in.ID)
+			return fmt.Errorf("the deposit has not been credited: see coffer show %s", in.ID)
 		}
 	}
 	return nil
@@ -197,7 +198,7 @@ func depositProgress(h client.Health, deposits *client.Inflows) string {
 	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return !cli.IsZero(p.Supplied) }):
 		return ""
 	case slices.ContainsFunc(deposits.Inflows, func(x client.Inflow) bool { return x.Status == "action_required" }):
-		return "Waiting for a deposit. An earlier one was not credited, and coffer activities says why."
+		return "Waiting for a deposit. An earlier one was not credited, and coffer history says why."
 	}
 	return "Waiting for a deposit."
 }

@@ -19,7 +19,7 @@ import (
 func newMarketsCmd() *cobra.Command {
 	return session.QueryCommand(&cobra.Command{
 		SuggestFor: []string{"market", "pools", "pool", "rates", "prices"},
-		Use:        "markets", Short: "Show each pool's price, utilization, APYs, limits and payout fee",
+		Use:        "markets", Short: "Show each asset's price, interest rates, limits and payout fee",
 		Example: "  coffer markets\n  coffer markets --api http://127.0.0.1:7002 --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
@@ -159,6 +159,11 @@ func outflowWhy(ctx context.Context, s *session.Session, c *client.Client, id ui
 
 func whyRows(p *cli.Printer, w *client.Why) {
 	p.Row("state", view.PayoutStates.Of(w.State))
+	delayRows(p, w)
+}
+
+// delayRows shows what a payout waits for, and what happens next.
+func delayRows(p *cli.Printer, w *client.Why) {
 	waitingRows(p, w.WaitingFor)
 	if len(w.PassedOver) > 0 {
 		p.Row("asked to sign last", strings.Join(w.PassedOver, ", ")+", because of a proven signing fault (see coffer status)")

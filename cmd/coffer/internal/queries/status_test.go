@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -47,7 +48,7 @@ func TestActivitiesShowWhatIsFinished(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		p := cli.NewPrinter(&out)
-		activityRow(p, x)
+		view.ActivityTable(p, []client.Activity{x})
 		if err := p.Flush(); err != nil || !regexp.MustCompile(want).Match(out.Bytes()) {
 			t.Errorf("got %q, %v; want %s", &out, err, want)
 		}

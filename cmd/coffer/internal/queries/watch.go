@@ -202,7 +202,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 		line(note, name, kind, units, outflow)
 		if code != "" {
-			lines = append(lines, "  "+view.SuspenseReason(code)+": run coffer activities to see what you can do")
+			lines = append(lines, "  "+view.SuspenseReason(code)+": run coffer history to see what you can do")
 		}
 	}
 	return lines, nil

@@ -5,95 +5,131 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/receipttext"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
-// found is the output of show: the matches of the query, and the single account to which they all belong.
+// found is the output of show: the matches of the query, and the account to which the first belongs.
 type found struct {
 	Finds   []client.Find   `json:"finds"`
 	Account *client.Account `json:"account,omitempty"`
 	Loans   []string        `json:"loans,omitempty"` // the IDs of a wallet's open simple and escrow loans
+
+	Explanations []explanation `json:"explanations,omitempty"` // in the order of the finds
 }
 
 func newShowCmd() *cobra.Command {
 	return session.QueryCommand(&cobra.Command{
-		Use: "show QUERY", Short: "Look up an account, deposit or payout without a wallet",
-		Long: `Finds what QUERY refers to, and shows the account that it belongs to. QUERY can be an account ID,
-an address, a wallet, a transaction ID, a request hash, a payout number or a member name. A Solana
-signature, an ICP block index or the URL of a block explorer page works too. For a wallet, the
-command also lists its open simple and escrow loans.
+		Use: "show QUERY", Short: "Explain any account, loan, deposit, payout, request or transaction",
+		Long: `Finds what QUERY refers to, says where it stands and what it is waiting for, and shows the account
+that it belongs to. QUERY can be:
 
-The command is read-only and signs nothing. It does not list the account's deposit addresses. Use
-"coffer deposit-address" for those, because it verifies them.`,
-		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
-		Args:    cli.Args(oneReference),
+  an account ID, a wallet's address or a deposit address
+  the receipt of a loan, as a file or a link
+  a transaction ID, a Solana signature, an ICP block index or the URL of a block explorer page
+  a request ID, "payout" or "liquidation" followed by its number, or a member's name
+
+The command needs no wallet and signs nothing. It prints no deposit address, because it cannot
+verify one.`,
+		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show payout 17",
+		Args:    cli.Args(func(cmd *cobra.Command, a []string) error { return oneReference(cmd, withoutKind(a)) }),
 	}, func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
-		a[0] = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
-		f, err := c.Search(ctx, a[0])
+		query, finds, err := search(ctx, s, c, withoutKind(a))
 		if err != nil {
 			return err
 		}
-		if err := s.VerifyWallets(ctx, c, a[0], f.Finds); err != nil {
-			return err
+		out := found{Finds: finds}
+		defer out.addLoans(ctx, s, c, query)()
+		if len(out.Finds) == 0 {
+			return fmt.Errorf("%s: this node found no match%s", query, unknownHint(query))
 		}
-		if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" }) {
-			signed, err := c.LoansOf(ctx, a[0]) // These IDs are derived from the wallet.
-			if err != nil {
-				return err
-			}
-			f.Finds = slices.DeleteFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" && !slices.Contains(signed, x.Account) })
-		}
-		out := found{Finds: f.Finds}
-		defer out.addLoans(ctx, s, c, a[0])()
-		if f.Finds = out.Finds; len(f.Finds) == 0 {
-			return fmt.Errorf("%s: this node found no match%s", a[0], unknownHint(a[0]))
-		}
-		if id := f.Finds[0].Account; id != "" {
+		if id := out.Finds[0].Account; id != "" {
 			if out.Account, err = c.Account(ctx, id); err != nil {
 				return err
 			}
 			out.Account.Addresses = nil // not checked against pinned keys
 			view.HideEscrowAddresses(out.Account)
 		}
-		return s.Show(out, func(p *cli.Printer) {
-			several := map[string]bool{}
-			for _, x := range f.Finds {
-				several[x.Account] = true
+		for _, x := range out.Finds {
+			out.Explanations = append(out.Explanations, explain(ctx, c, x))
+		}
+		err = s.Show(out, func(p *cli.Printer) {
+			for i := range out.Finds {
+				out.findRows(ctx, p, s, c, query, i)
 			}
-			for _, x := range f.Finds {
-				if paidByTransaction(a[0], x) {
-					onItsWay(p, x)
-					continue
-				}
-				if x.Kind == "ignored" {
-					p.Row("transaction", x.ID)
-					p.Row("not credited", x.Detail)
-					continue
-				}
-				if x.Kind == "address" && len(f.Finds) > 1 && address.IsEVM(x.Chain) {
-					x.ID += " on " + x.Chain
-				}
-				if len(several) > 1 && x.Account != "" && x.Kind != "account" {
-					p.Row(x.Kind, x.ID, "in account "+x.Account)
-					continue
-				}
-				if out.Account == nil || x.Kind != "account" || x.ID != out.Account.ID { // that one begins the rows below
-					p.Row(x.Kind, x.ID)
-				}
-			}
-			if out.Account != nil {
-				accountRows(p, out.Account, view.PoolsOrNone(ctx, c))
+			if a := out.Account; a != nil {
+				summary := view.SummaryOrNone(ctx, c, a)
+				p.Row("account", a.ID)
+				view.LoanRows(p, a, summary)
+				p.Row("open payouts", a.Outflows)
+				view.PositionRows(p, a, view.PoolsOrNone(ctx, c), s.Reader(a))
+				view.OfferRows(p, a)
+				view.SummaryRows(p, summary)
 			}
 		})
+		if err != nil || out.Account == nil {
+			return err
+		}
+		return s.ShowNextStep(ctx, c, out.Account, nil)
 	})
+}
+
+// withoutKind drops the word before an ID that needs none, as in "account 5f0c…".
+func withoutKind(a []string) []string {
+	if len(a) == 2 && slices.Contains([]string{"account", "loan", "deposit", "inflow", "request", "transaction", "tx"}, strings.ToLower(a[0])) {
+		return a[1:]
+	}
+	return a
+}
+
+// search returns the query that the arguments mean, and its verified matches.
+func search(ctx context.Context, s *session.Session, c *client.Client, a []string) (query string, _ []client.Find, err error) {
+	if document, err := cli.ReadIfFile(a[0]); err == nil && receipttext.Mentions(document) {
+		return findReceipt(ctx, c, document)
+	}
+	query = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
+	f, err := c.Search(ctx, query)
+	if err != nil {
+		return "", nil, err
+	}
+	if err := s.VerifyWallets(ctx, c, query, f.Finds); err != nil {
+		return "", nil, err
+	}
+	if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" }) {
+		signed, err := c.LoansOf(ctx, query) // These IDs are derived from the wallet.
+		if err != nil {
+			return "", nil, err
+		}
+		f.Finds = slices.DeleteFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" && !slices.Contains(signed, x.Account) })
+	}
+	if n, err := strconv.ParseUint(query, 10, 64); err == nil && len(f.Finds) == 0 { // Lists print a liquidation's number alone too.
+		if other, err := c.Search(ctx, fmt.Sprint("liquidation ", n)); err == nil {
+			f = other
+		}
+	}
+	return query, f.Finds, nil
+}
+
+// findReceipt returns the ID and the account of the loan whose receipt a document has.
+func findReceipt(ctx context.Context, c *client.Client, document string) (id string, _ []client.Find, err error) {
+	terms, err := c.ReadReceipt(ctx, document)
+	if err != nil {
+		return "", nil, err
+	}
+	id = fmt.Sprintf("%x", terms.Command.Account)
+	if a, err := c.Account(ctx, id); client.IsCode(err, "UNKNOWN_ACCOUNT") || err == nil && a.Loan == nil {
+		return "", nil, fmt.Errorf("the cluster has pruned the loan %s. If you sent coins to it, restore it with coffer receipt, which returns them", id)
+	}
+	return id, []client.Find{{Kind: "account", ID: id, Account: id}}, nil
 }
 
 // unknownHint suggests other ways to look up a query that matched nothing.
@@ -102,7 +138,7 @@ func unknownHint(q string) string {
 		return "; this address on the Internet Computer belongs to no account"
 	}
 	if _, err := typed.Hex(q, sha256.Size); err == nil {
-		return "; ETH sent through a contract cannot be found by its transaction, but coffer activities lists it by address and block"
+		return "; ETH sent through a contract cannot be found by its transaction, but coffer history lists it by address and block"
 	}
 	if typed.IsSolanaSignature(q) {
 		return "; a deposit is found once its block is final, and unlisted tokens on Solana are not detected"
@@ -116,16 +152,6 @@ func oneReference(cmd *cobra.Command, a []string) error {
 		return nil
 	}
 	return cobra.ExactArgs(1)(cmd, a)
-}
-
-func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
-	p.Row("account", a.ID)
-	if a.Escrow != nil {
-		view.LoanRows(p, a, nil)
-	}
-	view.HealthRows(p, a.Health)
-	p.Row("open payouts", a.Outflows)
-	view.AssetTable(p, a.Health, pools)
 }
 
 // addLoans adds the open loans of a wallet to the results of a search for its address. It

@@ -159,14 +159,21 @@ func (s *Session) OpenAccount(ctx context.Context, c *client.Client, signer clie
 // HintOthers names the account of another key in the wallet file, for a key that has none. The user might
 // otherwise open a second account and find it empty.
 func (s *Session) HintOthers(ctx context.Context, c *client.Client, wallet *client.Wallet, by client.Signer) {
+	if with, id := OtherAccount(ctx, c, wallet, by); id != "" {
+		s.hint("the selected key has no account, but this wallet's %s key controls account %s. Pass --with %s to use that account, or run coffer account link to let both keys control it", with, id, with)
+	}
+}
+
+// OtherAccount returns another key in the wallet file that controls an account, with that account's ID.
+func OtherAccount(ctx context.Context, c *client.Client, wallet *client.Wallet, by client.Signer) (with, id string) {
 	for _, with := range client.SignerNames() {
 		other, err := wallet.Signer(with)
 		if err != nil || other.ID() == by.ID() {
 			continue
 		}
 		if ids, err := c.AccountsOf(ctx, other.ID()); err == nil && len(ids) > 0 {
-			s.hint("the selected key has no account, but this wallet's %s key controls account %s. Pass --with %s to use that account, or run coffer account link to let both keys control it", with, ids[0], with)
-			return
+			return with, ids[0]
 		}
 	}
+	return "", ""
 }

@@ -38,8 +38,7 @@ func networkName(a client.Asset) string {
 	return name + " (network " + a.CAIP2 + ")"
 }
 
-// WarnDeposit prints which network and token an address accepts, before the user sends coins to it. what
-// names the address.
+// WarnDeposit prints which network and token an address accepts. It follows the address, which what names.
 func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.Asset, what string) {
 	if s.JSON {
 		return
@@ -54,7 +53,7 @@ func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.As
 		if err != nil {
 			cluster = &client.Cluster{} // The warning then promises nothing.
 		}
-		chain.mistakes = evmMistakes(cluster, pin, a.Chain) + "\n" + chain.mistakes
+		chain.mistakes = evmMistakes(cluster, pin, a) + chain.mistakes
 	}
 	if utxo := address.UTXOOf(a.Chain); utxo != nil && utxo.CreditsAtFinal {
 		chain.mistakes += "\n" + finalityWarning(ctx, c, a, utxo)
@@ -76,28 +75,30 @@ func finalityWarning(ctx context.Context, c *client.Client, a client.Asset, utxo
 	return fmt.Sprintf("A deposit counts after %d confirmations, or about %d minutes. Until then, it does not protect a loan.", depth, depth*utxo.BlockSeconds/60)
 }
 
-// evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.
+// evmMistakes says what happens to a token's imitations, and to assets that are sent on another listed EVM network.
 // It vouches only for pinned networks, because a node could invent one on which coins would be lost.
-func evmMistakes(cluster *client.Cluster, pin *client.Pin, chain string) string {
-	pinned := func(name string) bool { return pin != nil && pin.Chains[name] != "" }
-	text := "Unlisted tokens are not credited and cannot be returned."
-	if cluster.Chain(chain).TokenReturns {
-		text = "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back if a wallet can sign for the account."
+func evmMistakes(cluster *client.Cluster, pin *client.Pin, a client.Asset) (lines string) {
+	chain := cluster.Chain(a.Chain)
+	if chain.Stalled {
+		lines = "This network has an outage, and no deposit is credited until it ends.\n"
+	}
+	switch {
+	case a.Token == "":
+	case chain.TokenReturns:
+		lines += "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back if a wallet can sign for the account.\n"
+	default:
+		lines += "Unlisted tokens are not credited and cannot be returned.\n"
 	}
 	var others []string
 	for _, x := range cluster.Chains {
-		if address.IsEVM(x.Name) && x.Name != chain && pinned(x.Name) {
+		if address.IsEVM(x.Name) && x.Name != a.Chain && pin != nil && pin.Chains[x.Name] != "" {
 			others = append(others, address.NetworkTitle(x.Name, x.CAIP2))
 		}
 	}
 	if others != nil {
-		text += "\nThe address is also yours on " + strings.Join(others, " and ") + ".\n" +
-			"An asset that is listed there counts for its own pool, and not for this one."
+		lines += "The address is also yours on " + strings.Join(others, " and ") + ". An asset that is listed there counts for its own pool, and not for this one.\n"
 	}
-	if cluster.Chain(chain).Stalled {
-		text = "This network has an outage, and no deposit is credited until it ends.\n" + text
-	}
-	return text
+	return lines
 }
 
 // OnNetwork returns " on Base" or the like, to follow an amount that is to be sent. It is empty unless the asset's

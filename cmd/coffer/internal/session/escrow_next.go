@@ -27,7 +27,7 @@ func (s *Session) claimsOf(a *client.Account) (lines string) {
 // EscrowStep returns the borrower's next step. It names no address, and none of the node's own text.
 func (s *Session) EscrowStep(e client.Escrow) string {
 	follow := "\n  " + s.EscrowCommand(e.Account, "show")
-	repay := "position"
+	repay := "balance"
 	if plainWord.MatchString(e.Terms.Asset) {
 		repay = "repay " + e.Terms.Asset
 	}

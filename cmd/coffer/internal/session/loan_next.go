@@ -22,7 +22,16 @@ var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 // LoanCommand returns a command line for an account, with the flags by which this session chose its node,
 // wallet and key.
 func (s *Session) LoanCommand(account, words string) string {
+	if with := s.keys[account]; with != "" {
+		return s.commandFor(WalletLoan{&client.Account{ID: account}, with}, words)
+	}
 	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "signer", "file", "pin", "dir", "api")
+}
+
+// Reader describes this command's user as the reader of an account.
+func (s *Session) Reader(a *client.Account) view.Reader {
+	signer, _ := s.SignerAddress() // Wallet reports the error.
+	return view.Reader{Command: func(words string) string { return s.LoanCommand(a.ID, words) }, HasSigner: signer != ""}
 }
 
 // ChosenFlags repeats those of the named flags that were passed, each after a space.
@@ -55,21 +64,20 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 	return line
 }
 
-// ShowNextStep prints the next step of a simple or escrow loan. It prints nothing for other accounts, and
-// nothing with --json. warned indicates that the collateral's network and the payees have been named already.
-func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
+// ShowNextStep prints the next step of a simple or escrow loan. It prints nothing for other accounts, and nothing
+// with --json. shown is the collateral's address if the command has printed it, with its warnings.
+func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, shown *Deposit) error {
 	if a.Escrow != nil {
 		s.Note("\n%s%s", s.EscrowStep(*a.Escrow), s.claimsOf(a))
 	}
 	if a.Loan == nil || s.JSON {
 		return nil
 	}
-	if !warned {
-		if err := s.WarnOfUnsignedLoan(ctx, c, a); err != nil {
-			return err
-		}
+	warn, err := s.UnsignedLoanWarning(ctx, c, a)
+	if err != nil {
+		return err
 	}
-	follow := "\n  " + s.LoanCommand(a.ID, "position")
+	follow := "\n  " + s.LoanCommand(a.ID, "balance")
 	l := a.Loan
 	switch {
 	case l.Phase == "GRANTED":
@@ -83,23 +91,40 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 		s.Note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
 		s.Note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", view.Reason(l.Deposit.Blocked), follow)
+	case c.Pin() == nil:
+		s.Note("\nThe loan needs collateral. This command verifies and prints the address:\n  coffer loan %s", a.ID+s.ChosenFlags("dir", "api"))
 	default:
-		asset, err := c.AssetNamed(ctx, l.CollateralPool)
-		if err != nil {
-			return err
+		if shown == nil {
+			if shown, err = s.showCollateralAddress(ctx, c, a); err != nil {
+				return s.WarnOfNewKeys(err)
+			}
+			warn()
 		}
-		at, err := c.DepositAddress(ctx, a.ID, asset, client.Supply)
-		if err != nil {
-			return s.WarnOfNewKeys(err)
-		}
-		if !warned {
-			s.WarnDeposit(ctx, c, asset, "collateral")
+		if x := PositionIn(a, l.CollateralPool); x.Suspense != nil {
+			s.Note("\nThe suspended %s has arrived, but does not count as collateral. The loan needs a new transfer.", cli.Human(x.Suspense.Amount, x.Decimals, x.Symbol))
 		}
 		s.Note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
 			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
-			cli.Exact(l.Missing, asset.Decimals, asset.Symbol)+OnNetwork(ctx, c, asset), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
+			shown.Exact(l.Missing), shown.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
+}
+
+func (s *Session) showCollateralAddress(ctx context.Context, c *client.Client, a *client.Account) (*Deposit, error) {
+	asset, err := c.AssetNamed(ctx, a.Loan.CollateralPool)
+	if err != nil {
+		return nil, err
+	}
+	d, err := DepositAddress(ctx, c, a, asset, client.Supply)
+	if err != nil {
+		return nil, err
+	}
+	s.Note("")
+	p := cli.NewPrinter(s.Cmd.OutOrStdout())
+	d.Print(p, "send collateral to", p)
+	err = p.Flush()
+	s.WarnDeposit(ctx, c, asset, "collateral")
+	return &d, err
 }
 
 func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
@@ -111,8 +136,13 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		if r := l.AutoReturn; r != nil && r.Remainder != nil {
 			return stepOfRemainder(*r.Remainder) + follow
 		}
-		return fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
-			l.Outflow, a.ID+s.ChosenFlags("dir", "api"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
+		text := fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\n", l.Outflow, a.ID+s.ChosenFlags("dir", "api"))
+		topUp, repay := s.LoanCommand(a.ID, "top-up"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool)
+		if x := PositionIn(a, l.CollateralPool); x.TopUp != nil && !cli.IsZero(x.TopUp.Amount) {
+			return text + "Next: to stay clear of a liquidation, add " + cli.Exact(x.TopUp.Amount, x.Decimals, x.Symbol) + " " + view.TopUpResult(x.TopUp) +
+				", or repay.\nThese commands print the addresses:\n  " + topUp + "\n  " + repay
+		}
+		return text + "To add collateral, run " + topUp + "\nNext: repay whenever you like. This prints the amount and the address:\n  " + repay
 	}
 	if l.AutoReturn == nil {
 		if left := s.takeOut(a, l.CollateralPool, l.RefundTo); left != "" {
@@ -197,7 +227,7 @@ func (s *Session) ShowAfterRepayment(a *client.Account, q *client.DepositQuote) 
 	if OnItsWayInFull(q) {
 		next = "wait for the repayment that you sent"
 	}
-	s.Note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.LoanCommand(a.ID, "position"))
+	s.Note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.LoanCommand(a.ID, "balance"))
 }
 
 // OnItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.

@@ -51,7 +51,8 @@ func (o *Payout) Flags(cmd *cobra.Command) {
 func (o *Payout) Run(ctx context.Context, s *Session, amount, assetName string) (err error) {
 	defer func() {
 		if err != nil && o.Action != address.ActionBorrow { // The coins may be in a simple loan.
-			o.nameLoans(s, "position", err)
+			o.nameLoans(s, "balance", err)
+			o.explainUnsignedLoan(s)
 		}
 	}()
 	c, signer, account, err := o.Signer(ctx, s)
@@ -142,7 +143,7 @@ func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *cl
 		return client.Settled(o)
 	})
 	if err != nil {
-		return fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", s.StoppedWaiting(err), r.Outflow)
+		return fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer show payout %d", s.StoppedWaiting(err), r.Outflow)
 	}
 	if err := s.ShowReceipt(d); err != nil {
 		return err
@@ -306,7 +307,7 @@ func (s *Session) Most(ctx context.Context, c *client.Client, action, account st
 	most := a.Health.ResolveMax(action, asset.ID)
 	switch {
 	case action == address.ActionBorrow && (most == "0" || most == typed.Max):
-		return "", fmt.Errorf("%w %s now%s: check its collateral with coffer position and the pool with coffer markets",
+		return "", fmt.Errorf("%w %s now%s: check its collateral with coffer balance and the pool with coffer markets",
 			errCannotBorrow, asset.Symbol, view.Because(limitCode(a.Health, action, asset.ID)))
 	case most != typed.Max:
 		done := map[string]string{address.ActionBorrow: "borrowed", address.ActionWithdraw: "withdrawn", address.ActionRepayFromSupply: "repaid"}[action]

@@ -18,31 +18,33 @@ func VerboseFlag(cmd *cobra.Command) {
 
 // ShowReceipt shows a payout to its owner.
 func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
-	verbose, _ := s.Cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
-	return s.Show(o, func(p *cli.Printer) {
-		p.Row(view.OutflowName(o.Kind), o.ID)
-		p.Row("state", payoutState(&o.Outflow))
-		p.Row("type", view.PayoutKinds.Of(o.Kind))
-		p.Row("to", o.To)
-		amountRows(p, &o.Outflow)
-		if o.Loss != "" {
-			p.Row("share of a pool loss", cli.Unrounded(o.Loss, o.Decimals, o.Symbol)+", charged to the account")
-			if o.State == "REFUNDED" {
-				p.Row("", "a payout is refunded if its account cannot cover that share or the pool has a deficit")
-			}
+	return s.Show(o, func(p *cli.Printer) { s.PayoutRows(p, o) })
+}
+
+// PayoutRows are the rows of ShowReceipt.
+func (s *Session) PayoutRows(p *cli.Printer, o *client.OutflowDetail) {
+	p.Row(view.OutflowName(o.Kind), o.ID)
+	p.Row("state", payoutState(&o.Outflow))
+	p.Row("type", view.PayoutKinds.Of(o.Kind))
+	p.Row("to", o.To)
+	amountRows(p, &o.Outflow)
+	if o.Loss != "" {
+		p.Row("share of a pool loss", cli.Unrounded(o.Loss, o.Decimals, o.Symbol)+", charged to the account")
+		if o.State == "REFUNDED" {
+			p.Row("", "a payout is refunded if its account cannot cover that share or the pool has a deficit")
 		}
-		if verbose {
-			signingRows(p, o)
-		}
-		tx := o.TxID
-		if n := len(o.Local.Sent); tx == "" && n > 0 {
-			tx = o.Local.Sent[n-1].TxID // The ledger records the ID only when the payout is settled.
-		}
-		p.Row("transaction", cli.OrDash(tx))
-		if o.State == "MINED" && !o.Paid {
-			p.Row("confirmations", fmt.Sprintf("%d of %d", min(o.Confirmations, o.Required), o.Required))
-		}
-	})
+	}
+	if verbose, _ := s.Cmd.Flags().GetBool("verbose"); verbose { // A command without the flag prints the short form.
+		signingRows(p, o)
+	}
+	tx := o.TxID
+	if n := len(o.Local.Sent); tx == "" && n > 0 {
+		tx = o.Local.Sent[n-1].TxID // The ledger records the ID only when the payout is settled.
+	}
+	p.Row("transaction", cli.OrDash(tx))
+	if o.State == "MINED" && !o.Paid {
+		p.Row("confirmations", fmt.Sprintf("%d of %d", min(o.Confirmations, o.Required), o.Required))
+	}
 }
 
 func amountRows(p *cli.Printer, o *client.Outflow) {
@@ -101,7 +103,7 @@ func (s *Session) ShowRequest(r *client.Request) error {
 		}
 		view.ResultRows(p, r.Code, r.LogIndex)
 		if r.Outflow != 0 {
-			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, view.Statuses.Of(r.Status), r.Outflow))
+			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer show payout %d", r.Outflow, view.Statuses.Of(r.Status), r.Outflow))
 		}
 	})
 }

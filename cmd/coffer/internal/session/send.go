@@ -50,7 +50,7 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 	case client.IsCode(err, "BAD_NONCE"):
 		return nil, fmt.Errorf("%w\nThe node says that another request of this account came first. Run the same command again", err)
 	case rejected:
-		return nil, fmt.Errorf("%w\nFor details, run coffer explain %s", err, a.ID)
+		return nil, fmt.Errorf("%w\nFor details, run coffer show %s", err, a.ID)
 	case err != nil:
 		return nil, err
 	case repeats:

@@ -31,6 +31,8 @@ type Session struct {
 	payeeAmount string // with the fee on top, the base units that the payee must receive
 	locked      bool   // this command holds the wallet's lock
 
+	keys map[string]string // by account: the wallet file's key that signed a loan, unless --with selects it
+
 	storeProtocol func(*client.Client) // stores the pin if its protocol version has risen
 
 	input *bufio.Scanner // reads pasted signatures; two signers share its buffer

@@ -108,6 +108,9 @@ func (s *Session) keylessWallet(signer string) (*client.Wallet, *client.Client, 
 		return client.KeylessWallet(c.Pin(), nil), c, nil
 	}
 	id, err := readSigner(ctx, c, signer)
+	if errors.Is(err, typed.ErrCannotSign) && s.flag("account") != "" { // The user has a loan already.
+		err = cli.UsageError(errors.Unwrap(errors.Unwrap(err)))
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("--signer: %w", err)
 	}

@@ -43,7 +43,7 @@ func WalletKeys(wallet *client.Wallet) (keys []WalletKey) {
 	return keys
 }
 
-// WalletLoan is an open simple or escrow loan, with the name of the key that signed it if that is known.
+// WalletLoan is a simple or escrow loan, with the name of the key that signed it if that is known.
 type WalletLoan struct {
 	*client.Account
 	with string
@@ -51,14 +51,20 @@ type WalletLoan struct {
 
 // OpenLoans returns the open simple and escrow loans of the keys, each kind's newest first. With an
 // error, it returns those that it has found so far.
-func OpenLoans(ctx context.Context, c *client.Client, keys ...WalletKey) (loans []WalletLoan, err error) {
+func OpenLoans(ctx context.Context, c *client.Client, keys ...WalletKey) ([]WalletLoan, error) {
+	loans, err := loansOf(ctx, c, keys...)
+	return inUse(loans), err
+}
+
+// loansOf is OpenLoans, but includes the loans that have ended and are not pruned yet.
+func loansOf(ctx context.Context, c *client.Client, keys ...WalletKey) (loans []WalletLoan, err error) {
 	for _, key := range keys {
 		for _, list := range []func(context.Context, string) ([]string, error){c.LoansOf, c.EscrowsOf} {
 			ids, err := list(ctx, key.Address)
 			if err != nil {
 				return loans, err
 			}
-			own, err := InUse(ctx, c, key, ids)
+			own, err := readLoans(ctx, c, key, ids)
 			if loans = append(loans, own...); err != nil {
 				return loans, err
 			}
@@ -68,7 +74,16 @@ func OpenLoans(ctx context.Context, c *client.Client, keys ...WalletKey) (loans 
 }
 
 // InUse reads a key's loans, and returns the open ones in reverse order.
-func InUse(ctx context.Context, c *client.Client, key WalletKey, ids []string) (loans []WalletLoan, err error) {
+func InUse(ctx context.Context, c *client.Client, key WalletKey, ids []string) ([]WalletLoan, error) {
+	loans, err := readLoans(ctx, c, key, ids)
+	return inUse(loans), err
+}
+
+func inUse(loans []WalletLoan) []WalletLoan {
+	return slices.DeleteFunc(slices.Clone(loans), func(l WalletLoan) bool { return !l.InUse() })
+}
+
+func readLoans(ctx context.Context, c *client.Client, key WalletKey, ids []string) (loans []WalletLoan, err error) {
 	pace := time.NewTicker(loanReadEvery)
 	defer pace.Stop()
 	for _, id := range slices.Backward(ids) {
@@ -77,14 +92,14 @@ func InUse(ctx context.Context, c *client.Client, key WalletKey, ids []string) (
 		case client.IsCode(err, "UNKNOWN_ACCOUNT"): // It was pruned a moment ago.
 		case err != nil:
 			return loans, err
-		case a.InUse():
+		default:
 			loans = append(loans, WalletLoan{a, key.with})
 		}
 	}
 	return loans, nil
 }
 
-// loans returns the open simple loans of the wallet that --account names, or else of the wallet
+// loans returns the open and the ended loans of the wallet that --account names, or else of the wallet
 // file. It returns none if --account is an account ID.
 func (w *Who) loans(ctx context.Context, s *Session) ([]WalletLoan, error) {
 	if _, err := client.AccountID(w.Account); err == nil {
@@ -95,14 +110,14 @@ func (w *Who) loans(ctx context.Context, s *Session) ([]WalletLoan, error) {
 		if err != nil {
 			return nil, err
 		}
-		return OpenLoans(ctx, c, WalletKeys(wallet)...)
+		return loansOf(ctx, c, WalletKeys(wallet)...)
 	}
 	if err != nil { // Commands that only read need no wallet file for a named wallet.
 		if c, err = s.Client(nil); err != nil {
 			return nil, err
 		}
 	}
-	return OpenLoans(ctx, c, WalletKey{Address: w.Account})
+	return loansOf(ctx, c, WalletKey{Address: w.Account})
 }
 
 type commandFunc = func(ctx context.Context, s *Session, args []string) error
@@ -126,7 +141,7 @@ func (w *Who) nameLoans(s *Session, words string, outcome error) {
 	ctx, cancel := context.WithTimeout(s.Cmd.Context(), min(s.Timeout, LoanHintTimeout))
 	defer cancel()
 	loans, err := w.loans(ctx, s)
-	if outcome != nil && len(loans) == 0 {
+	if loans = inUse(loans); outcome != nil && len(loans) == 0 {
 		return // The command's own error says enough.
 	}
 	s.HintLoans(loans, err, func(l WalletLoan) string { return s.commandFor(l, l.complete(words)) })
@@ -161,7 +176,7 @@ func (s *Session) commandFor(l WalletLoan, words string) string {
 }
 
 // complete adds the asset that the loan owes to the word repay. Without debt, there is only a
-// position to show.
+// balance to show.
 func (l WalletLoan) complete(words string) string {
 	if words != "repay" {
 		return words
@@ -171,7 +186,7 @@ func (l WalletLoan) complete(words string) string {
 			return "repay " + p.Pool
 		}
 	}
-	return "position"
+	return "balance"
 }
 
 func (l WalletLoan) summary() string {

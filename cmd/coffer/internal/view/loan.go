@@ -40,10 +40,17 @@ func LoanRows(p *cli.Printer, a *client.Account, summary *client.Summary) {
 	if limit := ReturnFeeLimit(a); limit != "" && a.Loan.Missing != "" {
 		p.Row("return fee limit", limit)
 	}
-	if a.Loan.Waits != "" {
-		p.Row("delayed because", Reason(a.Loan.Waits))
+	switch l := a.Loan; {
+	case l.Waits == CollateralNotFinal && l.Phase == "WAITING" && cli.IsZero(l.Missing):
+		p.Row("delayed because", "the collateral is not final yet")
+	case l.Waits == CollateralNotFinal && l.Phase == "WAITING": // The rows above say what is missing.
+	case l.Waits != "":
+		p.Row("delayed because", Reason(l.Waits))
 	}
 }
+
+// CollateralNotFinal is the code with which a simple loan waits until enough of its collateral is final.
+const CollateralNotFinal = "INSUFFICIENT_BALANCE"
 
 // ReturnFeeLimit states the term of a simple loan by which the fee limit of its return grows. It is empty if it does not.
 func ReturnFeeLimit(a *client.Account) string {

@@ -3,7 +3,6 @@ package view
 import (
 	"context"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -41,12 +40,18 @@ func blockedBy(pool client.Pool, operation string) string {
 	return ""
 }
 
-// PositionRows shows an account's health, its assets, and what it can borrow or would have to send.
-func PositionRows(p *cli.Printer, h client.Health, pools []client.Pool) {
-	HealthRows(p, h)
-	AssetTable(p, h, pools)
+// PositionRows shows an account's balances and its health.
+func PositionRows(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) {
+	Balances(p, a, pools, r)
+	HealthRows(p, a.Health)
+}
+
+// LimitRows shows what an account can borrow, and what it would have to send to repay or to be safe.
+func LimitRows(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) {
+	h := a.Health
+	p.Gap()
 	for _, x := range h.Positions {
-		if cli.IsZero(x.MaxBorrow) {
+		if cli.IsZero(x.MaxBorrow) || a.IsUnsignedLoan() && !r.HasSigner {
 			continue
 		}
 		if code := blockedBy(poolIn(pools, x.Pool), "borrow"); code != "" {
@@ -66,13 +71,15 @@ func PositionRows(p *cli.Printer, h client.Health, pools []client.Pool) {
 			p.Row(x.Pool+" full repayment", cli.Exact(x.FullRepay, x.Decimals, x.Symbol))
 		}
 		if t := x.TopUp; t != nil {
-			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
-			QuoteRows(p, x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
-			if delay := topUpDelay(x); delay != "" {
-				p.Remark(delay)
-			}
+			QuoteRows(p, x.Pool+" top-up", TopUpResult(t), &t.DepositQuote, x.Decimals, x.Symbol)
+			p.Remark(topUpDelay(x))
 		}
 	}
+}
+
+// TopUpResult says what a quoted top-up achieves.
+func TopUpResult(t *client.TopUp) string {
+	return fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
 }
 
 // topUpDelay returns a warning if deposits to a position's pool count only once they are final, or else "".
@@ -116,79 +123,6 @@ func HealthRows(p *cli.Printer, h client.Health) {
 		if d.Pending != nil && d.Pending.HealthFactorShown != nil {
 			p.Row("pending health factor", cli.Name(*d.Pending.HealthFactorShown))
 		}
-	}
-}
-
-// AssetTable shows a row for each asset that the account holds or owes.
-func AssetTable(p *cli.Printer, h client.Health, pools []client.Pool) {
-	held := slices.DeleteFunc(slices.Clone(h.Positions), func(x client.Position) bool {
-		return cli.IsZero(x.Supplied) && cli.IsZero(x.Owed) && x.Suspense == nil
-	})
-	p.Gap()
-	if len(held) == 0 {
-		return
-	}
-	p.Row("POOL", "SUPPLIED", "WITHDRAWABLE", "BORROWED", "LIQUIDATION PRICE")
-	for _, x := range held {
-		pool := poolIn(pools, x.Pool)
-		supplied, free, limit, owed, price := "–", "–", "", "–", "–"
-		if !cli.IsZero(x.Supplied) {
-			supplied = cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol)
-			free, limit = withdrawable(h, x, pool)
-		}
-		if !cli.IsZero(x.Owed) {
-			owed = cli.HumanUp(x.Owed, x.Decimals, x.Symbol)
-		}
-		if x.LiquidationPrice != "" {
-			price = strings.TrimSpace(x.LiquidationSide() + " " + cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
-		}
-		p.Row(x.Pool, supplied, free, owed, price)
-		p.Remark(limit)
-		assetRemarks(p, x, pool)
-	}
-	p.Gap()
-}
-
-// withdrawable returns how much of a supplied balance can be withdrawn now, and why the rest cannot. An
-// amount can be pasted into a command. The whole balance is "max", as commands name it.
-func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount, why string) {
-	const nothing = "Nothing can be withdrawn now"
-	switch code := blockedBy(pool, "withdraw"); {
-	case code != "":
-		return "none", nothing + Because(code) + "."
-	case cli.IsZero(x.MaxWithdraw):
-		return "none", nothing + Because(x.MaxWithdrawLimit) + "."
-	case x.MaxWithdraw == pool.PayoutFee.Fee || cli.IsLess(x.MaxWithdraw, pool.PayoutFee.Fee):
-		return "none", nothing + ", because the amount would not cover the payout fee."
-	case isNearFee(x.MaxWithdraw, pool.PayoutFee):
-		return cli.Human(x.MaxWithdraw, x.Decimals, x.Symbol), "This amount is close to the payout fee. It may need a lower --max-fee, or be too small to pay."
-	case x.MaxWithdraw == x.Supplied:
-		return "all (max)", ""
-	}
-	return cli.Human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + Because(x.MaxWithdrawLimit) + "."
-}
-
-// isNearFee reports whether an amount is below twice the suggested maximum fee. A payout must cover
-// its maximum fee and the smallest amount that its chain can pay.
-func isNearFee(units string, quote client.FeeQuote) bool {
-	suggested, ok := new(big.Int).SetString(quote.Suggested, 10)
-	return ok && cli.IsLess(units, suggested.Lsh(suggested, 1).String())
-}
-
-func assetRemarks(p *cli.Printer, x client.Position, pool client.Pool) {
-	if !cli.IsZero(x.Supplied) && !cli.IsZero(pool.Deficit) {
-		p.Remark("The pool has " + DeficitOf(pool) + ". If it is not covered, lenders bear it.")
-	}
-	if x.Collateral != x.Supplied {
-		p.Remark("Only " + cli.HumanSupplied(x.Collateral, x.Decimals, x.Symbol) + " counts as collateral so far.")
-	}
-	switch c := x.Suspense; {
-	case c == nil:
-	case c.TooSmall:
-		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + SuspenseReason(c.Reason) + ".")
-	default:
-		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + SuspenseReason(c.Reason) + ".")
-		p.Under("To get it back, run coffer claim " + x.Pool + " --to ADDRESS")
 	}
 }
 

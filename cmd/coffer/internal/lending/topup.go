@@ -1,0 +1,155 @@
+package lending
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+func newTopUpCmd() *cobra.Command {
+	var w session.Who
+	cmd := session.ClientCommand(&cobra.Command{
+		Use: "top-up [AMOUNT] [ASSET]", Short: "Show where to send more collateral for a loan",
+		Aliases: []string{"topup"}, SuggestFor: []string{"add-collateral", "collateral"},
+		Long: `You add collateral by sending coins, so this command signs nothing. It prints the address of your
+loan, and the amount that restores a health factor of 1.5 if the loan is below that. With AMOUNT, it
+checks that the pool would accept that much.
+
+If you have several loans, the command lists them, and you select one with --account.`,
+		Example: "  coffer top-up\n  coffer top-up 0.05 btc\n  coffer top-up --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44",
+		Args:    cli.Args(cobra.MaximumNArgs(2)),
+	}, true, func(ctx context.Context, s *session.Session, args []string) error {
+		amount, assetName := amountAndAsset(args)
+		h, err := w.Holdings(ctx, s)
+		if err != nil {
+			return err
+		}
+		loans := slices.DeleteFunc(h.Open, func(l session.WalletLoan) bool { return !l.HasDebt() && !awaitsGrant(l.Account) })
+		if len(loans) == 0 {
+			return errors.New("there is no loan to top up, because nothing is owed. To lend an asset, use coffer supply")
+		}
+		a, err := w.SelectOne(s, loans, "top-up")
+		if err != nil {
+			return err
+		}
+		asset, err := collateralOf(ctx, h.Client, a, assetName)
+		if err != nil {
+			return err
+		}
+		d, warn, err := verifiedDeposit(ctx, s, h.Client, a, asset, client.Supply)
+		if err != nil {
+			return err
+		}
+		out := transfer{Deposit: d, Account: a.ID, Asset: asset.ID}
+		quote, result := neededCollateral(a, asset.ID)
+		if amount != "" {
+			if out.Send, err = cli.Units(amount, asset); err != nil {
+				return err
+			}
+			if err := out.Check(out.Send); err != nil {
+				return fmt.Errorf("%w\nA repayment also makes the loan safer: %s", err, s.LoanCommand(a.ID, "repay"))
+			}
+		} else if quote != nil {
+			out.Send = quote.Amount
+		}
+		err = s.Show(out, func(p *cli.Printer) {
+			out.Print(p, "send collateral to", p)
+			if amount != "" {
+				p.Row("send", out.Exact(out.Send))
+			}
+			if quote != nil {
+				view.QuoteRows(p, "needed", result, quote, asset.Decimals, asset.Symbol)
+			}
+			if a.HasDebt() {
+				view.HealthRows(p, a.Health)
+			}
+			view.SuspendedRows(p, a, session.PositionIn(a, asset.ID), s.Reader(a))
+		})
+		warn()
+		s.Note("\nThe coins protect the loan once they are final. Follow them with:\n  %s", s.LoanCommand(a.ID, "balance --wait"))
+		return err
+	})
+	w.Flags(cmd)
+	cmd.Flags().StringSlice("also", nil, confirmAddressUsage)
+	return cmd
+}
+
+// amountAndAsset reads the optional arguments AMOUNT and ASSET. No asset's symbol begins with a digit.
+func amountAndAsset(args []string) (amount, asset string) {
+	switch {
+	case len(args) == 2:
+		return args[0], args[1]
+	case len(args) == 0:
+		return "", ""
+	case typed.IsMax(args[0]) || strings.IndexAny(typed.Clean(args[0]), "0123456789.,") == 0:
+		return args[0], ""
+	}
+	return "", args[0]
+}
+
+// awaitsGrant reports whether an account is a loan that can still be granted.
+func awaitsGrant(a *client.Account) bool {
+	return a.Loan != nil && a.Loan.Phase == "WAITING" && a.Loan.Status != "expired" || a.Escrow != nil && view.Grantable(*a.Escrow)
+}
+
+// collateralOf returns the named asset, or else the account's only collateral. A simple loan takes no other asset,
+// because it would not return that.
+func collateralOf(ctx context.Context, c *client.Client, a *client.Account, name string) (client.Asset, error) {
+	var pools []string
+	switch {
+	case a.Escrow != nil:
+		pools = []string{client.EscrowPool}
+	case a.Loan != nil:
+		pools = []string{a.Loan.CollateralPool}
+	default:
+		for _, x := range a.Health.Positions {
+			if !cli.IsZero(x.Supplied) {
+				pools = append(pools, cli.Name(x.Pool))
+			}
+		}
+	}
+	if name == "" && len(pools) != 1 {
+		return client.Asset{}, cli.Usagef("name the asset that you want to add, as in coffer top-up %s", append(pools, "btc")[0])
+	}
+	if name == "" {
+		name = pools[0]
+	}
+	asset, err := assetAmong(ctx, c, name, pools)
+	if err == nil && a.Loan != nil && asset.ID != pools[0] {
+		err = cli.Usagef("this loan's collateral is %s, and it would not return %s automatically", cli.Name(pools[0]), asset.ID)
+	}
+	return asset, err
+}
+
+// assetAmong is AssetNamed, but a symbol that several networks have means the only one of the pools that has it.
+func assetAmong(ctx context.Context, c *client.Client, name string, pools []string) (client.Asset, error) {
+	assets, err := c.Assets(ctx)
+	if err != nil {
+		return client.Asset{}, err
+	}
+	matches := slices.DeleteFunc(slices.Clone(pools), func(id string) bool { return !strings.EqualFold(assets[id].Symbol, typed.Clean(name)) })
+	if _, isID := assets[strings.ToLower(typed.Clean(name))]; !isID && len(matches) == 1 {
+		name = matches[0]
+	}
+	return c.AssetNamed(ctx, name)
+}
+
+// neededCollateral returns the quote of the collateral that a loan lacks, if any, with what that achieves.
+func neededCollateral(a *client.Account, pool string) (q *client.DepositQuote, result string) {
+	if a.Loan != nil && a.Loan.Deposit != nil {
+		return a.Loan.Deposit, "to get the loan"
+	}
+	if t := session.PositionIn(a, pool).TopUp; t != nil {
+		return &t.DepositQuote, view.TopUpResult(t)
+	}
+	return nil, ""
+}

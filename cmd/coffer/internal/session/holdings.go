@@ -1,0 +1,99 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// Holdings are the accounts that a wallet has, or the one account that --account names by its ID.
+type Holdings struct {
+	Client *client.Client
+	// Open has the wallet's own account if that exists, and then its open loans.
+	Open []WalletLoan
+	// Ended is the newest loan that has ended, or nil.
+	Ended *WalletLoan
+}
+
+// Holdings reads the accounts among which an everyday command chooses. It fails unless it could read them all.
+func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) {
+	var id string
+	if h.Client, id, err = w.Look(ctx, s); err == nil {
+		var own *client.Account
+		if own, err = h.Client.Account(ctx, id); err == nil {
+			h.Open = []WalletLoan{{Account: own}}
+		}
+	}
+	if errors.Is(err, client.ErrNoSigner) {
+		return h, fmt.Errorf("%w\nFor a loan that you opened without a wallet, run coffer loan RECEIPT_FILE", err)
+	}
+	if err != nil && !errors.Is(err, ErrOnlyLoans) && (w.Account != "" || !client.IsCode(err, "UNKNOWN_ACCOUNT")) {
+		return h, err
+	}
+	loans, err := w.loans(ctx, s)
+	if err != nil {
+		return h, fmt.Errorf("look up the wallet's loans: %w", err)
+	}
+	for _, l := range loans {
+		switch {
+		case slices.ContainsFunc(h.Open, func(other WalletLoan) bool { return other.ID == l.ID }):
+		case l.InUse():
+			h.Open = append(h.Open, l)
+		case h.Ended == nil || l.Opened.After(h.Ended.Opened):
+			h.Ended = &l
+		}
+	}
+	return h, nil
+}
+
+// Select makes the rest of the command act as if --account had named one of the holdings.
+func (w *Who) Select(s *Session, l WalletLoan) {
+	w.Account = l.ID
+	s.NoteKey(l)
+}
+
+// NoteKey has the commands that are suggested for a loan name the key that signed it.
+func (s *Session) NoteKey(l WalletLoan) {
+	if l.with != "" && l.with != s.flag("with") {
+		if s.keys == nil {
+			s.keys = map[string]string{}
+		}
+		s.keys[l.ID] = l.with
+	}
+}
+
+// IsOfSelectedKey reports whether a holding belongs to the key that --with or --signer selects.
+func (w *Who) IsOfSelectedKey(l WalletLoan) bool { return l.with == "" || l.with == w.With }
+
+// SelectOnlyLoan selects the loan of a wallet that has no account of its own, unless --account is given or several
+// loans are open. It reports whether it did.
+func (w *Who) SelectOnlyLoan(ctx context.Context, s *Session) bool {
+	if w.Account != "" {
+		return false
+	}
+	loans, err := w.loans(ctx, s)
+	if open := inUse(loans); len(open) > 0 {
+		loans = open
+	} else if len(loans) > 0 {
+		loans = []WalletLoan{slices.MaxFunc(loans, func(a, b WalletLoan) int { return a.Opened.Compare(b.Opened) })}
+	}
+	if err != nil || len(loans) != 1 {
+		return false
+	}
+	w.Select(s, loans[0])
+	s.hint("showing the loan %s", w.Account)
+	return true
+}
+
+// SelectOne selects the only one of some holdings. If there are several, its error has the command words for each.
+func (w *Who) SelectOne(s *Session, list []WalletLoan, words string) (*client.Account, error) {
+	if len(list) > 1 {
+		return nil, cli.Usagef("this wallet has %d loans, so choose one:%s", len(list), listLoans(list, func(l WalletLoan) string { return s.commandFor(l, words) }))
+	}
+	w.Select(s, list[0])
+	return list[0].Account, nil
+}
