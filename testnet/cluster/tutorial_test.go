@@ -33,16 +33,33 @@ func readTutorial(t *testing.T) (steps []tutorialStep) {
 	return steps
 }
 
-// missingLine returns the first line of the sample that the output lacks. Spacing is ignored, and … matches anything.
+// placeholder stands in the samples for an address that the reader copies into later commands.
+var placeholder = regexp.MustCompile(`\b[A-Z]+_ADDRESS\b`)
+
+// linePattern matches a line of a sample. Spacing is ignored, … matches anything, and a placeholder is captured.
+func linePattern(line string) *regexp.Regexp {
+	pattern := regexp.QuoteMeta(strings.Join(strings.Fields(line), " "))
+	pattern = strings.NewReplacer(" ", " +", "…", ".*").Replace(pattern)
+	return regexp.MustCompile("(?m)^ *" + placeholder.ReplaceAllString(pattern, `(?P<$0>\w+)`) + " *$")
+}
+
+// missingLine returns the first line of the sample that the output lacks.
 func (s tutorialStep) missingLine(output string) string {
 	for line := range strings.Lines(s.sample) {
-		pattern := regexp.QuoteMeta(strings.Join(strings.Fields(line), " "))
-		pattern = strings.NewReplacer(" ", " +", "…", ".*").Replace(pattern)
-		if pattern != "" && !regexp.MustCompile("(?m)^ *"+pattern+" *$").MatchString(output) {
+		if strings.TrimSpace(line) != "" && !linePattern(line).MatchString(output) {
 			return line
 		}
 	}
 	return ""
+}
+
+// copyAddresses records the values that an output, which matches the sample, has for its placeholders.
+func (s tutorialStep) copyAddresses(output string, into map[string]string) {
+	for line := range strings.Lines(s.sample) {
+		if name := placeholder.FindString(line); name != "" {
+			into[name] = linePattern(line).FindStringSubmatch(output)[1]
+		}
+	}
 }
 
 // tutorial runs every command of docs/use/tutorial.md in a shell, and compares what it prints with the page's samples.
@@ -68,23 +85,18 @@ func tutorial(t *testing.T, _ func()) {
 
 	apis := apisOf(t, net)
 	environment := strings.ReplaceAll(steps[1].commands, "http://127.0.0.1:7001", apis[0])
+	copied := map[string]string{}
 	for _, step := range steps[2:] {
-		// The reader is told to repeat this one command until it shows the result.
-		repeat := strings.HasPrefix(step.commands, "coffer position --file")
-		for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
-			shell := exec.CommandContext(ctx, "sh", "-ec", environment+step.commands)
-			shell.Dir = dir
-			out, err := shell.CombinedOutput()
-			if err != nil {
-				t.Fatalf("%s%v\n%s%s", step.commands, err, out, logs(net))
-			}
-			missing := step.missingLine(string(out))
-			if missing == "" {
-				break
-			}
-			if !repeat || time.Now().After(end) {
-				t.Fatalf("%sdid not print %q:\n%s", step.commands, missing, out)
-			}
+		commands := placeholder.ReplaceAllStringFunc(step.commands, func(name string) string { return copied[name] })
+		shell := exec.CommandContext(ctx, "sh", "-ec", environment+commands)
+		shell.Dir = dir
+		out, err := shell.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s%v\n%s%s", commands, err, out, logs(net))
 		}
+		if missing := step.missingLine(string(out)); missing != "" {
+			t.Fatalf("%sdid not print %q:\n%s", commands, missing, out)
+		}
+		step.copyAddresses(string(out), copied)
 	}
 }
