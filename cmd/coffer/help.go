@@ -38,7 +38,7 @@ var groups = []struct {
 	{"scripting", "Scripting", "Exit codes, environment variables and shell completion", func() []*cobra.Command { return []*cobra.Command{newCompletionCmd()} }, scriptingHelp},
 }
 
-const scriptingHelp = `Every command takes --json, and then prints one JSON document as its last line.
+const scriptingHelp = `With --json, a command prints one JSON document as its last line. Only completion lacks the flag.
 
 Exit codes:
   0    Success.

@@ -5,6 +5,7 @@ package receipttext
 
 import (
 	"encoding/base64"
+	"html"
 	"regexp"
 	"strconv"
 	"strings"
@@ -28,8 +29,8 @@ var (
 	softBreak = regexp.MustCompile(`=\s`)
 	// escape matches a byte in quoted-printable text or in a URL, which each redirect encodes again.
 	escape = regexp.MustCompile(`(?:=|%(?:25)*)[0-9A-Fa-f]{2}`)
-	// markup matches an HTML entity, or a tag whose attributes are too short to hold a link to a receipt.
-	markup = regexp.MustCompile(`(?i)</?[a-z][a-z0-9]*(\s[^<>]{0,300})?/?>|&#?\w{1,8};`)
+	// markup matches an HTML tag whose attributes are too short to hold a link to a receipt.
+	markup = regexp.MustCompile(`(?i)</?[a-z][a-z0-9]*(\s[^<>]{0,300})?/?>`)
 	// encoded matches enough base64 for a receipt.
 	encoded = regexp.MustCompile(`[A-Za-z0-9+/]{400,}`)
 	action  = regexp.MustCompile(`(?i)Action:Openloan`)
@@ -77,7 +78,7 @@ func Plain(document string) string {
 		b, _ := strconv.ParseUint(code[len(code)-2:], 16, 8) // The pattern ends with two hex digits.
 		return string([]byte{byte(b)})
 	})
-	return squeeze(markup.ReplaceAllString(text, ""))
+	return squeeze(html.UnescapeString(markup.ReplaceAllString(text, "")))
 }
 
 // squeeze keeps only the characters that a receipt can have, which are ASCII. Editors turn hyphens into dashes.

@@ -139,6 +139,8 @@ const topUp = "send the missing amount to the same address, and the total will b
 
 const undone = "a chain reorganization removed the deposit, so its credit was reversed; it is credited again if the transaction confirms again"
 
+const pledgedDeposit = "the deposit protects your loan, and becomes collateral once its pool is not paused and has a reliable price"
+
 const tooSmallToClaim = "the deposit is too small to claim at the current network fee, and remains suspended for this account"
 
 func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
@@ -154,7 +156,7 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 		x.Status = actionRequired // nothing carries it to the account before more arrives
 		x.Detail = topUp
 	case f.State == ledger.InflowSuspense && v.Pledged(f.Account, f.Asset):
-		x.Detail = "the deposit protects your loan, and becomes collateral once its pool is not paused and has a reliable price"
+		x.Detail = pledgedDeposit
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
 		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:

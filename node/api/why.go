@@ -439,6 +439,10 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 		if out.Detail = "the deposit was suspended and has since been claimed or spent"; !v.suspended(f.f) {
 			break
 		}
+		if v.Pledged(f.Account, f.Asset) {
+			out.Detail = pledgedDeposit
+			break
+		}
 		if v.TooSmallToClaim(f.Account, f.Asset) {
 			out.Detail = tooSmallToClaim
 			break

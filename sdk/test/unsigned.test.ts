@@ -163,6 +163,8 @@ test('a receipt is read in every form that the command line reads or saves', asy
     'indented text without empty lines': text => text.replace('\n\n', '\n').replace(/.+/g, '    $&  '),
     'text from a word processor': text => text.replaceAll(' ', '\u00a0').replaceAll('-', '\u2011').replaceAll('\n', '\n\n'),
     'text in lowercase with fewer zeros': text => text.toLowerCase().replace('0.50000000', '0.5'),
+    'text in capitals': text => text.toUpperCase(),
+    'escaped HTML': text => text.replaceAll('/', '&#x2F;').replaceAll(':', '&#58;'),
     'the same receipt twice': (text, link) => `${link} ${text} ${link}`,
   }
   for (const [name, form] of Object.entries(forms))

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/receipttext"
@@ -89,19 +90,19 @@ func receiptText(g *address.Grammar, terms receipttext.Terms) string {
 	return text
 }
 
+// caseless matches the values of a payee that have no case, or whose case follows from them: all but those in base58.
+var caseless = regexp.MustCompile(`^(none$|eip155:|icp:|bip122:\w+:(bc|tb|bcrt|[tr]?ltc)1)`)
+
 // canonicalPayee restores the case of an address, on the chains where case is not part of it.
 func canonicalPayee(g *address.Grammar, value string) string {
 	lower := strings.ToLower(value)
-	if lower == "none" {
-		return lower
-	}
-	if !strings.HasPrefix(lower, address.NamespaceEthereum+":") {
+	if !caseless.MatchString(lower) {
 		return value
 	}
-	if to, err := typed.Address(lower, g.Chains...); err == nil {
+	if to, err := typed.Address(lower, g.Chains...); err == nil && to.Namespace == address.NamespaceEthereum {
 		return to.String()
 	}
-	return value
+	return lower
 }
 
 func (c *Client) verifyReceipt(ctx context.Context, text string) (Action, error) {

@@ -59,6 +59,8 @@ func TestReceiptSurvivesMailEditorsAndRetyping(t *testing.T) {
 			"an email in base64":      "Content-Transfer-Encoding: base64\n\n" + wrap(base64.StdEncoding.EncodeToString([]byte("Hello\n"+link+"\n")), "76", "\r\n"),
 			"text in HTML":            `<div dir="ltr">` + strings.NewReplacer(" ", "&nbsp;", "\n", "<br>&gt; ").Replace(text) + "</div>",
 			"a link in HTML":          `<a href="` + link + `">My loan</a>`,
+			"text in capitals":        strings.ToUpper(text),
+			"escaped HTML":            strings.NewReplacer("/", "&#x2F;", ":", "&#58;").Replace(text),
 			"indented text":           strings.NewReplacer("\n\n", "\n", "\n", "  \n\t").Replace(text),
 			"a word processor's text": strings.NewReplacer(" ", "\u00a0", "-", "\u2011", "\n", "\n\n").Replace(text),
 			"retyped text":            regexp.MustCompile(`0+ [A-Z]+\n|\n[\w -]+: |0x\w{40}`).ReplaceAllStringFunc(text, func(s string) string { return strings.ToLower(strings.Replace(s, "0 ", " ", 1)) }),

@@ -66,7 +66,8 @@ function plain(document: string): string {
   return document
     .replace(/=\s/g, '')
     .replace(/(?:=|%(?:25)*)([0-9a-f]{2})/gi, (_, code) => String.fromCharCode(Number.parseInt(code, 16)))
-    .replace(/<\/?[a-z][a-z0-9]*(\s[^<>]{0,300})?\/?>|&#?\w{1,8};/gi, '')
+    .replace(/&#(x?[0-9a-f]{1,4});/gi, (_, code) => String.fromCharCode(Number(`0${code}`)))
+    .replace(/<\/?[a-z][a-z0-9]*(\s[^<>]{0,300})?\/?>|&\w{1,8};/gi, '')
     .replace(/\p{Dash}/gu, '-')
     .replace(/[^!-~]|[<>|*`\\=]/g, '')
 }

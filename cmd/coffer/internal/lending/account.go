@@ -92,6 +92,8 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 		case len(a.Addresses) == 0:
 		case a.Escrow != nil:
 			s.Warn("These addresses only repay the escrow loan. Before you send coins, run coffer repay.")
+		case a.Loan != nil:
+			s.Warn("Before you send coins, get the address, network and token from coffer top-up or coffer repay.")
 		default:
 			s.WarnOfMessageLengths()
 			s.Warn("Before you send coins, get the address, network and token from coffer supply ASSET%s", s.ChosenFlags("account", "with", "signer", "file", "pin", "dir", "api"))
@@ -130,12 +132,13 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 	})
 }
 
-// addressRows lists the supply address of each pool, and the repay address of each debt.
+// addressRows lists the supply address of each asset that the account takes, and the repay address of each debt.
 func addressRows(ctx context.Context, p *cli.Printer, c *client.Client, a *client.Account, pools []client.Pool) {
 	p.Gap()
 	for _, pool := range pools {
 		for _, purpose := range []string{client.Supply, client.Repay} {
-			if purpose == client.Supply && a.Escrow != nil || purpose == client.Repay && cli.IsZero(session.PositionIn(a, pool.ID).Owed) {
+			supplies := a.Escrow == nil && (a.Loan == nil || pool.ID == a.Loan.CollateralPool)
+			if purpose == client.Supply && !supplies || purpose == client.Repay && cli.IsZero(session.PositionIn(a, pool.ID).Owed) {
 				continue
 			}
 			asset, err := c.AssetNamed(ctx, pool.ID)

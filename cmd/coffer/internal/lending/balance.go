@@ -1,6 +1,7 @@
 package lending
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -83,7 +84,7 @@ func showHoldings(s *session.Session, h session.Holdings, none string) error {
 		out.Accounts = append(out.Accounts, holding{l.Account, unfinished})
 	}
 	if s.JSON || len(h.Open) == 0 {
-		return s.Show(out, func(p *cli.Printer) { p.Row(none) })
+		return s.Show(out, func(p *cli.Printer) { p.Row(none); p.Row(session.ReceiptAdvice) })
 	}
 	pools := view.PoolsOrNone(ctx, c)
 	first := true
@@ -97,6 +98,7 @@ func showHoldings(s *session.Session, h session.Holdings, none string) error {
 		first = false
 		s.NoteKey(h.Open[i])
 		p := cli.NewPrinter(s.Cmd.OutOrStdout())
+		p.Row("account", x.ID+s.KeyOf(x.ID))
 		holdingRows(p, x, view.SummaryOrNone(ctx, c, x.Account), pools, s.Reader(x.Account))
 		if err := p.Flush(); err != nil {
 			return err
@@ -111,7 +113,6 @@ func showHoldings(s *session.Session, h session.Holdings, none string) error {
 func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []client.Pool, r view.Reader) {
 	a := x.Account
 	isLoan := a.Loan != nil || a.Escrow != nil
-	p.Row("account", a.ID)
 	view.LoanRows(p, a, summary)
 	view.Balances(p, a, pools, r)
 	if a.HasDebt() {
@@ -124,7 +125,7 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 			p.Row(at.Pool+" supply APY", cli.Percent(at.SupplyAPY))
 		}
 		if t := at.TopUp; t != nil && !cli.IsZero(t.Amount) && !isLoan { // A loan has this in its next step.
-			p.Row(at.Pool+" top-up", cli.Exact(t.Amount, at.Decimals, at.Symbol)+" "+view.TopUpResult(t))
+			view.QuoteRows(p, at.Pool+" top-up", view.TopUpResult(t), &t.DepositQuote, at.Decimals, at.Symbol)
 			p.Under(r.Command("top-up " + cli.Name(at.Pool)))
 		}
 	}
@@ -162,22 +163,12 @@ func awaitTransfers(s *session.Session, h session.Holdings) error {
 	defer cancel()
 	patience := time.Now().Add(min(newTransferWait, s.Timeout/2))
 	for {
-		waiting := ""
-		for i, l := range h.Open {
-			// The transfers are read first, so that one that ends meanwhile is in one of the answers.
-			transfers, err := unfinishedTransfers(ctx, h.Client, l.ID)
-			if err != nil {
-				return err
-			}
-			a, err := h.Client.Account(ctx, l.ID)
-			if err != nil {
-				return err
-			}
-			if h.Open[i].Account = a; waiting == "" {
-				waiting = expected(a, transfers, len(h.Open) == 1)
-			}
-		}
+		waiting, err := refresh(ctx, h)
 		switch {
+		case client.Retryable(err):
+			waiting = "The node is not responding. Trying again."
+		case err != nil:
+			return err
 		case waiting != "":
 			patience = time.Time{}
 		case time.Now().After(patience):
@@ -192,6 +183,23 @@ func awaitTransfers(s *session.Session, h session.Holdings) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// refresh reads the accounts again, and returns what the first one that expects a transfer is waiting for.
+func refresh(ctx context.Context, h session.Holdings) (waiting string, _ error) {
+	for i, l := range h.Open {
+		// The transfers are read first, so that one that ends meanwhile is in one of the answers.
+		transfers, err := unfinishedTransfers(ctx, h.Client, l.ID)
+		if err != nil {
+			return "", err
+		}
+		a, err := h.Client.Account(ctx, l.ID)
+		if err != nil {
+			return "", err
+		}
+		h.Open[i].Account, waiting = a, cmp.Or(waiting, expected(a, transfers, len(h.Open) == 1))
+	}
+	return waiting, nil
 }
 
 // expected says what an account is waiting for, or returns "". Only an account that is shown alone waits for its first

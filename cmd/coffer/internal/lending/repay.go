@@ -94,6 +94,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			}
 			d.Print(p, "to", p)
 			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
+			p.Row("account", acc.ID+s.KeyOf(acc.ID))
 		})
 	}))
 	w.Flags(cmd)
@@ -126,7 +127,7 @@ func onlyDebt(ctx context.Context, s *session.Session, w *session.Who) (c *clien
 		return nil, nil, asset, err
 	}
 	if len(indebted(h)) == 0 {
-		return nil, nil, asset, errors.New("there is nothing to repay, because nothing is owed")
+		return nil, nil, asset, errors.New("found no debt to repay.\n" + session.ReceiptAdvice)
 	}
 	if a, err = w.SelectOne(s, indebted(h), "repay"); err != nil {
 		return nil, nil, asset, err

@@ -1,6 +1,7 @@
 package lending
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -52,12 +53,14 @@ node. Your supply does not protect a loan from coffer loan: use coffer top-up fo
 		if err != nil {
 			return err
 		}
+		if account.Loan != nil {
+			return cli.Usagef("this account is a simple loan, which takes only its collateral: run %s", s.LoanCommand(account.ID, "top-up"))
+		}
 		ctx, cancel := s.StartTimeout()
 		defer cancel()
 		var warn func()
-		out.Deposit, warn, err = verifiedDeposit(ctx, s, c, account, asset, client.Supply)
-		if err == nil && out.Send != "" {
-			err = out.Check(out.Send)
+		if out.Deposit, warn, err = verifiedDeposit(ctx, s, c, account, asset, client.Supply); err == nil {
+			err = cmp.Or(out.CheckRoom(out.Send), out.CheckMinimum(out.Send))
 		}
 		if err != nil {
 			return err

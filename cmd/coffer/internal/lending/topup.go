@@ -3,7 +3,6 @@ package lending
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -35,7 +34,7 @@ If you have several loans, the command lists them, and you select one with --acc
 		}
 		loans := slices.DeleteFunc(h.Open, func(l session.WalletLoan) bool { return !l.HasDebt() && !awaitsGrant(l.Account) })
 		if len(loans) == 0 {
-			return errors.New("there is no loan to top up, because nothing is owed. To lend an asset, use coffer supply")
+			return errors.New("found no loan to top up. To lend an asset, use coffer supply.\n" + session.ReceiptAdvice)
 		}
 		a, err := w.SelectOne(s, loans, "top-up")
 		if err != nil {
@@ -55,11 +54,15 @@ If you have several loans, the command lists them, and you select one with --acc
 			if out.Send, err = cli.Units(amount, asset); err != nil {
 				return err
 			}
-			if err := out.Check(out.Send); err != nil {
-				return fmt.Errorf("%w\nA repayment also makes the loan safer: %s", err, s.LoanCommand(a.ID, "repay"))
+			if err := out.CheckMinimum(out.Send); err != nil {
+				return err
 			}
 		} else if quote != nil {
 			out.Send = quote.Amount
+		}
+		full := out.CheckRoom(out.Send)
+		if full != nil && !a.HasDebt() { // A loan with debt gets the address, because a suspended deposit can still save it.
+			return full
 		}
 		err = s.Show(out, func(p *cli.Printer) {
 			out.Print(p, "send collateral to", p)
@@ -69,13 +72,17 @@ If you have several loans, the command lists them, and you select one with --acc
 			if quote != nil {
 				view.QuoteRows(p, "needed", result, quote, asset.Decimals, asset.Symbol)
 			}
+			p.Row("account", a.ID+s.KeyOf(a.ID))
 			if a.HasDebt() {
 				view.HealthRows(p, a.Health)
 			}
 			view.SuspendedRows(p, a, session.PositionIn(a, asset.ID), s.Reader(a))
 		})
-		warn()
-		s.Note("\nThe coins protect the loan once they are final. Follow them with:\n  %s", s.LoanCommand(a.ID, "balance --wait"))
+		if warn(); full != nil {
+			s.Note("\nWarning: %v.\n%s\nA repayment always counts:\n  %s", full, view.SuspendedTopUp, s.LoanCommand(a.ID, "repay"))
+		} else {
+			s.Note("\nThe coins protect the loan once they are final. Follow them with:\n  %s", s.LoanCommand(a.ID, "balance --wait"))
+		}
 		return err
 	})
 	w.Flags(cmd)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -88,7 +89,8 @@ func latestSteps(ctx context.Context, c *client.Client, account string, rows []c
 	for i, x := range rows {
 		id := transferOf(x)
 		step := id != "" && !x.Final && x.State != "REFUNDED" // A row that changed a balance is never dropped.
-		if x.Kind != history.KindPendingPayout && (!step || !listed[id] && (!laterPage || !superseded(x))) {
+		repeatsPayout := x.Kind == history.KindPendingPayout || x.Kind == "loan-returned"
+		if !repeatsPayout && (!step || !listed[id] && (!laterPage || !superseded(x))) {
 			lines = append(lines, line{row: &rows[i]})
 		}
 		listed[id] = true
@@ -96,8 +98,8 @@ func latestSteps(ctx context.Context, c *client.Client, account string, rows []c
 	return lines
 }
 
-// withActivities gives each line its activity. The first page also gets the activities that have no row in it, if they
-// are unfinished or belong to its period.
+// withActivities gives each line its activity. The first page also gets the activities of its period that have no row,
+// such as a transfer that the ledger has not counted yet.
 func withActivities(lines []line, activities []client.Activity, firstPage, lastPage bool) []line {
 	var since time.Time
 	if !lastPage && len(lines) > 0 {
@@ -105,16 +107,12 @@ func withActivities(lines []line, activities []client.Activity, firstPage, lastP
 	}
 	for i := range activities {
 		x := &activities[i]
-		at := slices.IndexFunc(lines, func(l line) bool {
-			return l.row != nil && l.activity == nil && describes(*x, *l.row)
-		})
-		summary := x.Kind == "loan" || x.Kind == "escrow" // Its steps have rows of their own.
-		switch {
+		summary := (x.Kind == "loan" || x.Kind == "escrow") && x.Status != "action_required" // Its steps have rows of their own.
+		switch at := lineOf(*x, lines); {
 		case at >= 0:
 			lines[at].activity = x
-		case firstPage && (x.Status == "action_required" || !summary && (view.Unfinished(*x) || x.Time.After(since))):
-			at = slices.IndexFunc(lines, func(l line) bool { return l.time().Before(x.Time) })
-			if at < 0 {
+		case firstPage && !summary && (x.Time.After(since) || x.State == "SEEN"):
+			if at = slices.IndexFunc(lines, func(l line) bool { return l.time().Before(x.Time) }); at < 0 {
 				at = len(lines)
 			}
 			lines = slices.Insert(lines, at, line{activity: x})
@@ -123,9 +121,27 @@ func withActivities(lines []line, activities []client.Activity, firstPage, lastP
 	return lines
 }
 
-// describes reports whether an activity and a row are about the same transfer or event.
-func describes(x client.Activity, row client.HistoryRow) bool {
-	return transferOf(row) == x.ID || x.Return != nil && x.Outflow == row.Outflow || x.LogIndex != 0 && x.LogIndex == row.LogIndex && x.Pool == row.Pool
+// lineOf returns the index of the line that an activity describes, or -1. A log entry can have several rows in one pool,
+// and the kind of an activity is not always that of its row.
+func lineOf(x client.Activity, lines []line) int {
+	sameEntry := func(row *client.HistoryRow) bool {
+		return x.LogIndex != 0 && x.LogIndex == row.LogIndex && x.Pool == row.Pool
+	}
+	for _, matches := range []func(*client.HistoryRow) bool{
+		func(row *client.HistoryRow) bool {
+			return transferOf(*row) == x.ID || x.Return != nil && x.Outflow == row.Outflow
+		},
+		func(row *client.HistoryRow) bool { return sameEntry(row) && row.Kind == x.Kind },
+		func(row *client.HistoryRow) bool {
+			return sameEntry(row) && row.Final && row.Kind != "interest" && row.Kind != "rounding"
+		},
+		sameEntry,
+	} {
+		if at := slices.IndexFunc(lines, func(l line) bool { return l.row != nil && l.activity == nil && matches(l.row) }); at >= 0 {
+			return at
+		}
+	}
+	return -1
 }
 
 func (l line) print(p *cli.Printer) {
@@ -159,18 +175,28 @@ func (l line) print(p *cli.Printer) {
 		if x.Price != "" {
 			price = "price " + cli.CoinPrice(x.Price)
 		}
-		if x.Fee != "" {
+		if x.Fee != "" && (x.Outflow == 0 || x.State != "") { // An event that names a payout repeats its fee.
 			fee = "fee " + cli.Unrounded(x.Fee, x.Decimals, x.Symbol)
 		}
-		if x.Outflow != 0 && x.Inflow == "" && (a == nil || a.Liquidation == 0) {
-			reference = fmt.Sprint("payout ", x.Outflow)
-		} else if x.Inflow != "" && x.TxID != "" {
-			reference = ""
-		}
 		p.Row(x.LogIndex, when, name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(state))
-		p.Under(why, cmp.Or(reference, x.Request), x.TxID, progress, price, fee)
+		p.Under(slices.Concat([]string{why}, references(*x, a), []string{progress, price, fee})...)
 	}
 	p.Remark(detail)
+}
+
+// references returns the names under which coffer show finds a row. Its activity may be nil.
+func references(x client.HistoryRow, a *client.Activity) []string {
+	tx := x.TxID
+	if _, err := strconv.ParseUint(tx, 10, 64); err == nil && len(tx) <= len("18446744073709551615") { // It is the index of a block on the Internet Computer.
+		tx = cmp.Or(x.Inflow, "block "+tx)
+	}
+	switch {
+	case a != nil && a.Liquidation != 0:
+		return []string{view.ActivityReference(*a)}
+	case x.Outflow != 0 && x.Inflow == "":
+		return []string{fmt.Sprint("payout ", x.Outflow), tx}
+	}
+	return []string{cmp.Or(tx, x.Request, x.Inflow)}
 }
 
 // what returns the name of a row, and any explanation of it.

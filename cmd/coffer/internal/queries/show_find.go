@@ -30,6 +30,7 @@ func explain(ctx context.Context, c *client.Client, x client.Find) (e explanatio
 	switch x.Kind {
 	case "inflow":
 		if e.Deposit, err = c.Inflow(ctx, x.ID, x.Account); err == nil {
+			e.Deposit.Address = "" // It is not verified.
 			e.DepositWhy, err = c.InflowWhy(ctx, e.Deposit.ID, x.Account)
 		}
 	case "outflow":

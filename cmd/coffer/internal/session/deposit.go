@@ -109,15 +109,22 @@ func (d Deposit) Exact(units string) string {
 	return cli.Exact(units, d.Asset.Decimals, d.Asset.Symbol) + d.network
 }
 
-// Check refuses an amount that would not be credited.
-func (d Deposit) Check(units string) error {
+// CheckRoom returns an error if the pool would suspend a deposit for its size. Without an amount, it checks that any fits.
+func (d Deposit) CheckRoom(units string) error {
 	switch {
-	case cli.IsZero(units):
-		return cli.Usagef("the amount must be above 0")
 	case d.Room == "0":
-		return fmt.Errorf("the pool %s takes no deposits now, because it is full, paused or frozen: see coffer markets", d.Asset.ID)
+		return fmt.Errorf("the pool %s would suspend a deposit now, because it is full, paused or frozen", d.Asset.ID)
 	case cli.IsLess(d.Room, units):
 		return fmt.Errorf("the pool has room for only %s, and would suspend a larger deposit in full", d.Exact(d.Room))
+	}
+	return nil
+}
+
+// CheckMinimum returns an error if an amount is given and is too small to be credited.
+func (d Deposit) CheckMinimum(units string) error {
+	switch {
+	case units == "0":
+		return cli.Usagef("the amount must be above 0")
 	case cli.IsLess(units, d.Minimum):
 		return fmt.Errorf("%s would not be credited: send at least %s", d.Exact(units), d.Exact(d.Minimum))
 	}

@@ -13,7 +13,7 @@ import (
 // Holdings are the accounts that a wallet has, or the one account that --account names by its ID.
 type Holdings struct {
 	Client *client.Client
-	// Open has the wallet's own account if that exists, and then its open loans.
+	// Open has the selected key's account if that exists, those of the other keys that are in use, and the open loans.
 	Open []WalletLoan
 	// Ended is the newest loan that has ended, or nil.
 	Ended *WalletLoan
@@ -28,8 +28,10 @@ func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) 
 			h.Open = []WalletLoan{{Account: own}}
 		}
 	}
-	if errors.Is(err, client.ErrNoSigner) {
-		return h, fmt.Errorf("%w\nFor a loan that you opened without a wallet, run coffer loan RECEIPT_FILE", err)
+	file, _ := s.WalletFile() // Look has reported any error of these two.
+	signer, _ := s.SignerAddress()
+	if err != nil && missing(file) && signer == "" && w.Account == "" {
+		return h, fmt.Errorf("%w\n%s", err, ReceiptAdvice)
 	}
 	if err != nil && !errors.Is(err, ErrOnlyLoans) && (w.Account != "" || !client.IsCode(err, "UNKNOWN_ACCOUNT")) {
 		return h, err
@@ -38,7 +40,11 @@ func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) 
 	if err != nil {
 		return h, fmt.Errorf("look up the wallet's loans: %w", err)
 	}
-	for _, l := range loans {
+	others, err := w.accountsOfKeys(ctx, s)
+	if err != nil {
+		return h, fmt.Errorf("look up the wallet's accounts: %w", err)
+	}
+	for _, l := range append(others, loans...) {
 		switch {
 		case slices.ContainsFunc(h.Open, func(other WalletLoan) bool { return other.ID == l.ID }):
 		case l.InUse():
@@ -49,6 +55,34 @@ func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) 
 	}
 	return h, nil
 }
+
+// accountsOfKeys returns the accounts that the keys of the wallet file have opened, still control, and use.
+func (w *Who) accountsOfKeys(ctx context.Context, s *Session) (accounts []WalletLoan, err error) {
+	if w.Account != "" {
+		return nil, nil
+	}
+	wallet, c, err := s.Wallet()
+	if err != nil || !wallet.HasKeys() {
+		return nil, err
+	}
+	for _, key := range WalletKeys(wallet) {
+		signer, err := wallet.Signer(key.with)
+		if err != nil {
+			return nil, err
+		}
+		own, err := InUse(ctx, c, key, []string{wallet.Pin().AccountOf(signer.ID())})
+		if err != nil {
+			return nil, err
+		}
+		if len(own) > 0 && slices.Contains(own[0].Controllers, key.Address) {
+			accounts = append(accounts, own[0])
+		}
+	}
+	return accounts, nil
+}
+
+// ReceiptAdvice ends an answer that has found no loan, because no wallet lists an unsigned one.
+const ReceiptAdvice = "For a loan that you opened without a wallet, run coffer loan RECEIPT_FILE"
 
 // Select makes the rest of the command act as if --account had named one of the holdings.
 func (w *Who) Select(s *Session, l WalletLoan) {
@@ -64,6 +98,14 @@ func (s *Session) NoteKey(l WalletLoan) {
 		}
 		s.keys[l.ID] = l.with
 	}
+}
+
+// KeyOf returns a remark that names the key which NoteKey has recorded for an account, or "".
+func (s *Session) KeyOf(account string) string {
+	if with := s.keys[account]; with != "" {
+		return " (--with " + with + ")"
+	}
+	return ""
 }
 
 // IsOfSelectedKey reports whether a holding belongs to the key that --with or --signer selects.

@@ -78,8 +78,13 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 		return err
 	}
 	follow := "\n  " + s.LoanCommand(a.ID, "balance")
+	if c.Pin() == nil { // The reader may have no wallet, and only a few commands pin the cluster by themselves.
+		follow = "\n  coffer loan " + a.ID + s.ChosenFlags("dir", "api")
+	}
 	l := a.Loan
 	switch {
+	case l.Phase == "GRANTED" && c.Pin() == nil && a.HasDebt():
+		s.Note("\nThe loan is granted (payout %d). This command shows how to add collateral and how to repay:%s", l.Outflow, follow)
 	case l.Phase == "GRANTED":
 		s.Note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
@@ -92,7 +97,7 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 	case l.Deposit != nil && l.Deposit.Blocked != "":
 		s.Note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", view.Reason(l.Deposit.Blocked), follow)
 	case c.Pin() == nil:
-		s.Note("\nThe loan needs collateral. This command verifies and prints the address:\n  coffer loan %s", a.ID+s.ChosenFlags("dir", "api"))
+		s.Note("\nThe loan needs collateral. This command verifies and prints the address:%s", follow)
 	default:
 		if shown == nil {
 			if shown, err = s.showCollateralAddress(ctx, c, a); err != nil {
@@ -138,7 +143,12 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		}
 		text := fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\n", l.Outflow, a.ID+s.ChosenFlags("dir", "api"))
 		topUp, repay := s.LoanCommand(a.ID, "top-up"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool)
-		if x := PositionIn(a, l.CollateralPool); x.TopUp != nil && !cli.IsZero(x.TopUp.Amount) {
+		switch x := PositionIn(a, l.CollateralPool); {
+		case x.TopUp == nil || cli.IsZero(x.TopUp.Amount):
+		case view.TopUpIsSuspended(x.TopUp):
+			return text + "More collateral would be suspended now, because " + view.Reason(x.TopUp.Blocked) + ".\n" + view.SuspendedTopUp +
+				"\nNext: to stay clear of a liquidation, repay part of the debt:\n  " + repay
+		default:
 			return text + "Next: to stay clear of a liquidation, add " + cli.Exact(x.TopUp.Amount, x.Decimals, x.Symbol) + " " + view.TopUpResult(x.TopUp) +
 				", or repay.\nThese commands print the addresses:\n  " + topUp + "\n  " + repay
 		}

@@ -54,6 +54,9 @@ func Balances(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) 
 		if x.Collateral != x.Supplied {
 			p.Remark("Only " + cli.HumanSupplied(x.Collateral, x.Decimals, x.Symbol) + " counts as collateral so far.")
 		}
+		if !cli.IsZero(x.Supplied) && a.IsUnsignedLoan() && !r.HasSigner && automaticReturn(a, x.Pool) == "" {
+			strandedRows(p, a.Loan, r.Command("withdraw max "+cli.Name(x.Pool)+" --to ADDRESS"))
+		}
 		SuspendedRows(p, a, x, r)
 	}
 	p.Gap()
@@ -77,16 +80,25 @@ func SuspendedRows(p *cli.Printer, a *client.Account, x client.Position, r Reade
 		p.Remark("It protects the loan, and becomes collateral once its pool is not paused and has a reliable price.")
 	case when != "":
 		if p.Remark("It is returned automatically " + when + "."); signs {
-			p.Under("To get it back sooner, run " + r.Command(claim))
+			p.Under("To get it back sooner, run")
+			p.Under(r.Command(claim))
 		}
 	case signs:
-		p.Under("To get it back, run " + r.Command(claim))
-	case returnAddressCanSign(a.Loan):
-		p.Remark("The loan does not return this asset. The wallet of its return address can claim it:")
-		p.Under(r.Command(claim + " --signer RETURN_ADDRESS"))
+		p.Under("To get it back, run")
+		p.Under(r.Command(claim))
 	default:
-		p.Remark("The loan does not return this asset, and nobody can sign for the loan to get it back.")
+		strandedRows(p, a.Loan, r.Command(claim))
 	}
+}
+
+// strandedRows explains coins that an unsigned loan does not return. command pays them out.
+func strandedRows(p *cli.Printer, l *client.Loan, command string) {
+	if owner, err := address.SplitCAIP10(l.RefundTo); err != nil || !owner.CanSign() {
+		p.Remark("The loan does not return this asset, and nobody can sign for the loan to get it back.")
+		return
+	}
+	p.Remark("The loan does not return this asset. The wallet of its return address can get it back:")
+	p.Under(command + " --signer RETURN_ADDRESS")
 }
 
 // automaticReturn says when a simple loan sends back what it holds of an asset. It is empty if that needs a request.
@@ -113,11 +125,6 @@ func automaticReturn(a *client.Account, pool string) (when string) {
 		return "once the loan is repaid"
 	}
 	return "as soon as it can be paid"
-}
-
-func returnAddressCanSign(l *client.Loan) bool {
-	owner, err := address.SplitCAIP10(l.RefundTo)
-	return err == nil && owner.CanSign()
 }
 
 // withdrawable returns how much of a supplied balance can be withdrawn now, and why the rest cannot. An

@@ -77,6 +77,14 @@ func LimitRows(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader)
 	}
 }
 
+// SuspendedTopUp says what a top-up achieves that its pool suspends.
+const SuspendedTopUp = "A suspended top-up counts only once the health factor is below 1, and only if it is enough to restore 1."
+
+// TopUpIsSuspended reports whether the pool would not credit a quoted top-up. Other codes mean only that its fee is unknown.
+func TopUpIsSuspended(t *client.TopUp) bool {
+	return t.Blocked != "" && t.Blocked != "HALTED" && t.Blocked != "PRICE_STALE"
+}
+
 // TopUpResult says what a quoted top-up achieves.
 func TopUpResult(t *client.TopUp) string {
 	return fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
