@@ -52,7 +52,8 @@ To change a price, mine Bitcoin blocks or crash a node:
 `, n.Rollups[0].Name, n.Dir)
 	}
 	if n.Litecoin != nil {
-		fmt.Fprintf(w, "To get LTC:\n\n  coffer testnet faucet LTC $(coffer supply ltc --file bob.json) 10 --dir %s\n\n", n.Dir)
+		fmt.Fprintf(w, "To get LTC:\n\n  coffer testnet faucet LTC $(coffer supply ltc --file bob.json) 10 --dir %s\n\n"+
+			"A wallet file has no Litecoin address, so use this one for payouts: rltc1qw508d6qejxtdg4y5r3zarvary0c5xw7k693xs3\n\n", n.Dir)
 	}
 	n.describeEscrows(w)
 	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)

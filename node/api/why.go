@@ -436,7 +436,7 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 			wait("confirmations", strconv.FormatUint(f.Confirmations, 10), strconv.FormatUint(c.Final, 10))
 		}
 	case ledger.InflowSuspense:
-		if out.Detail = "the deposit was suspended and has since been claimed or spent"; !v.suspended(f.f) {
+		if out.Detail = "the deposit was suspended and has since been returned, claimed or spent"; !v.suspended(f.f) {
 			break
 		}
 		if v.Pledged(f.Account, f.Asset) {

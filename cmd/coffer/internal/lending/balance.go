@@ -124,6 +124,9 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 		} else if !cli.IsZero(at.Supplied) && !isLoan {
 			p.Row(at.Pool+" supply APY", cli.Percent(at.SupplyAPY))
 		}
+		if price := view.PoolIn(pools, at.Pool).Price; price != nil && at.LiquidationPrice != "" && at.Owed == "0" {
+			p.Row(at.Pool+" price", cli.CoinPrice(price.Low))
+		}
 		if t := at.TopUp; t != nil && !cli.IsZero(t.Amount) && !isLoan { // A loan has this in its next step.
 			view.QuoteRows(p, at.Pool+" top-up", view.TopUpResult(t), &t.DepositQuote, at.Decimals, at.Symbol)
 			p.Under(r.Command("top-up " + cli.Name(at.Pool)))
@@ -139,6 +142,11 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 	if len(x.Unfinished) > 0 {
 		p.Gap()
 		view.ActivityTable(p, x.Unfinished)
+	}
+	for _, t := range x.Unfinished {
+		if room := view.MaxDeposit(view.PoolIn(pools, t.Pool)); t.Kind == client.Supply && t.State != "CREDITED" && cli.IsLess(room, t.Amount) {
+			p.Remark("The deposit of " + cli.Human(t.Amount, t.Decimals, t.Symbol) + " exceeds the pool's room of " + cli.Human(room, t.Decimals, t.Symbol) + ", so it will probably be suspended.")
+		}
 	}
 	if summary != nil && len(summary.Sales) > 0 {
 		view.SummaryRows(p, summary)
@@ -174,7 +182,7 @@ func awaitTransfers(s *session.Session, h session.Holdings) error {
 		case time.Now().After(patience):
 			return nil
 		default:
-			waiting = "Nothing is on its way. Watching briefly for a new transfer."
+			waiting = "No new transfer has appeared yet. Watching briefly for one."
 		}
 		s.Waiting(waiting)
 		select {
@@ -216,7 +224,12 @@ func expected(a *client.Account, transfers []client.Activity, alone bool) string
 	case awaitsGrant(a) && untouched && (l == nil || !cli.IsZero(l.Missing)):
 		return "Waiting for the collateral."
 	case l != nil && l.AutoReturn != nil && isDue(l.AutoReturn.Collateral):
-		return "Waiting for the collateral to be returned."
+		x := session.PositionIn(a, l.CollateralPool)
+		left := cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol)
+		if x.Suspense != nil {
+			left += " and the suspended " + cli.Human(x.Suspense.Amount, x.Decimals, x.Symbol)
+		}
+		return "Waiting for the return of " + left + ". An amount above the pool's outflow cap leaves in parts."
 	case l == nil && a.Escrow == nil && untouched && !a.InUse() && a.NextNonce <= 1:
 		return "Waiting for a deposit."
 	}

@@ -25,7 +25,7 @@ import (
 const receiptTitle = "Loan receipt"
 
 const receiptAdvice = `Keep this receipt. It is no secret key, and gives nobody control of the loan.
-Before you repay or add collateral, open the link or run "coffer receipt FILE", because the debt
+Before you repay or add collateral, open the link or run "coffer loan FILE", because the debt
 grows, and the addresses and their limits can change. Do the same to get back collateral that
 arrived too late.`
 
@@ -152,7 +152,7 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 			view.HealthRows(p, account.Health)
 			view.LimitRows(p, account, pools, s.Reader(account))
 		}
-		view.SummaryRows(p, summary)
+		view.OutcomeRows(p, summary)
 	})
 	if err != nil {
 		return err

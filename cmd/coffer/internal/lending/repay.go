@@ -31,27 +31,31 @@ type repayment struct {
 func newRepayCmd() *cobra.Command {
 	var w session.Who
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "repay [AMOUNT] [ASSET]", Short: "Show how much to send, and where, to repay a debt",
+		Use: "repay [AMOUNT] [ASSET] [RECEIPT]", Short: "Show how much to send, and where, to repay a debt",
 		Long: `You repay a debt by sending coins to the account's repay address, so this command signs nothing.
 Without AMOUNT, it shows the amount that clears the debt, less any repayments that are already on
 their way. The amount allows for network fees, and for interest at the pool's highest rate during
 the hour in which you can send it and until it is credited. Any surplus is supplied.
 
 If your wallet has one debt, you need no arguments. Otherwise the command lists its loans, and you
-select one with --account. With ASSET and --json, it never selects a loan for you. For an escrow
-loan, the amount includes at least an extra day's interest, and coffer claim returns the surplus.
+select one with --account. With ASSET and --json, it never selects a loan for you. Select a loan
+that you opened without a wallet by its RECEIPT, as a file or a link. For an escrow loan, the amount
+includes at least an extra day's interest, and coffer claim returns the surplus.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
-		Args:    cli.Args(cobra.MaximumNArgs(2)),
+		Args:    cli.Args(cobra.MaximumNArgs(3)),
 	}, true, w.NamingLoans("repay", func(ctx context.Context, s *session.Session, a []string) error {
-		amount, assetName := amountAndAsset(a)
+		amount, assetName, err := transferArguments(ctx, s, &w, a)
+		if err != nil {
+			return err
+		}
 		c, acc, asset, err := debtToRepay(ctx, s, &w, assetName)
 		if err != nil {
 			return err
 		}
 		part := typed.Max
-		if len(a) == 2 || amount != "" {
+		if amount != "" {
 			if part, err = cli.UnitsOrMax(amount, asset); err != nil {
 				return err
 			}

@@ -72,6 +72,9 @@ node. Your supply does not protect a loan from coffer loan: use coffer top-up fo
 			return err
 		}
 		warn()
+		if !cli.IsZero(out.Fee) {
+			s.Warn("A network fee of about %s is deducted from the deposit.", cli.HumanUp(out.Fee, asset.Decimals, asset.Symbol))
+		}
 		amount := cli.Name(asset.Symbol)
 		if out.Send != "" {
 			amount = out.Exact(out.Send)

@@ -17,17 +17,21 @@ import (
 func newTopUpCmd() *cobra.Command {
 	var w session.Who
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "top-up [AMOUNT] [ASSET]", Short: "Show where to send more collateral for a loan",
+		Use: "top-up [AMOUNT] [ASSET] [RECEIPT]", Short: "Show where to send more collateral for a loan",
 		Aliases: []string{"topup"}, SuggestFor: []string{"add-collateral", "collateral"},
 		Long: `You add collateral by sending coins, so this command signs nothing. It prints the address of your
 loan, and the amount that restores a health factor of 1.5 if the loan is below that. With AMOUNT, it
 checks that the pool would accept that much.
 
-If you have several loans, the command lists them, and you select one with --account.`,
+If you have several loans, the command lists them, and you select one with --account. Select a
+loan that you opened without a wallet by its RECEIPT, as a file or a link.`,
 		Example: "  coffer top-up\n  coffer top-up 0.05 btc\n  coffer top-up --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44",
-		Args:    cli.Args(cobra.MaximumNArgs(2)),
+		Args:    cli.Args(cobra.MaximumNArgs(3)),
 	}, true, func(ctx context.Context, s *session.Session, args []string) error {
-		amount, assetName := amountAndAsset(args)
+		amount, assetName, err := transferArguments(ctx, s, &w, args)
+		if err != nil {
+			return err
+		}
 		h, err := w.Holdings(ctx, s)
 		if err != nil {
 			return err
@@ -90,17 +94,19 @@ If you have several loans, the command lists them, and you select one with --acc
 	return cmd
 }
 
-// amountAndAsset reads the optional arguments AMOUNT and ASSET. No asset's symbol begins with a digit.
-func amountAndAsset(args []string) (amount, asset string) {
-	switch {
+// transferArguments reads the optional arguments AMOUNT, ASSET and RECEIPT. No asset's symbol begins with a digit.
+func transferArguments(ctx context.Context, s *session.Session, w *session.Who, args []string) (amount, asset string, err error) {
+	switch args, err = w.SelectReceipt(ctx, s, args); {
+	case err != nil || len(args) == 0:
+		return "", "", err
+	case len(args) > 2 || slices.Contains(args, ""): // A script's unset variable must not select a default.
+		return "", "", cli.Usagef("expected an amount, an asset or both, as in 100 usdt.eth")
 	case len(args) == 2:
-		return args[0], args[1]
-	case len(args) == 0:
-		return "", ""
+		return args[0], args[1], nil
 	case typed.IsMax(args[0]) || strings.IndexAny(typed.Clean(args[0]), "0123456789.,") == 0:
-		return args[0], ""
+		return args[0], "", nil
 	}
-	return "", args[0]
+	return "", args[0], nil
 }
 
 // awaitsGrant reports whether an account is a loan that can still be granted.

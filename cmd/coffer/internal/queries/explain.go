@@ -251,11 +251,17 @@ func depositRows(ctx context.Context, p *cli.Printer, c *client.Client, f *clien
 	p.Row("deposit", w.Inflow)
 	p.Row("amount", cli.Unrounded(f.Amount, asset.Decimals, asset.Symbol))
 	p.Optional("purpose", f.Purpose)
-	p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
+	if w.State == "SUSPENSE" && len(w.WaitingFor) == 0 { // Its owner has nothing to do.
+		p.Row("state", view.DepositStates.Of(w.State))
+	} else {
+		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
+	}
 	p.Row("confirmations", fmt.Sprintf("%d of %d", min(w.Confirmations, max(w.Required, w.CollateralDepth)), max(w.Required, w.CollateralDepth)))
 	p.Row("details", w.Detail)
 	shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))
-	waitingRows(p, w.WaitingFor)
+	if len(w.WaitingFor) > 0 || w.State != "SUSPENSE" {
+		waitingRows(p, w.WaitingFor)
+	}
 	if w.Sweep != nil {
 		p.Row("swept by transfer", w.Sweep.Outflow)
 		whyRows(p, w.Sweep)

@@ -169,10 +169,10 @@ func (l line) print(p *cli.Printer) {
 	default:
 		name, why := what(*x)
 		state, price, fee := view.PayoutStates.Of(x.State), "", ""
-		if a != nil && (x.State == "" || a.Status == "action_required") {
+		if a != nil && a.State != "SUSPENSE" && (x.State == "" || a.Status == "action_required") {
 			state = view.ActivityStatus(*a)
 		}
-		if x.Price != "" {
+		if x.Price != "" && x.Amount != "" {
 			price = "price " + cli.CoinPrice(x.Price)
 		}
 		if x.Fee != "" && (x.Outflow == 0 || x.State != "") { // An event that names a payout repeats its fee.
@@ -204,6 +204,8 @@ func what(x client.HistoryRow) (name, why string) {
 	switch {
 	case x.Kind == "suspense":
 		return view.EventLabel(x.Kind), view.SuspenseReason(x.Note)
+	case x.Kind == "loan-opened":
+		return view.EventLabel(x.Kind), "the amount is its collateral"
 	case x.Kind == "request" && x.Code != "OK":
 		return x.Kind + " " + x.Note, view.Verdict(x.Code)
 	case x.Kind == "request":

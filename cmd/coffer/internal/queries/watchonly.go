@@ -73,7 +73,7 @@ verify one.`,
 				p.Row("open payouts", a.Outflows)
 				view.PositionRows(p, a, view.PoolsOrNone(ctx, c), s.Reader(a))
 				view.OfferRows(p, a)
-				view.SummaryRows(p, summary)
+				view.OutcomeRows(p, summary)
 			}
 		})
 		if err != nil || out.Account == nil {

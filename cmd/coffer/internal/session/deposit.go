@@ -24,6 +24,7 @@ type Deposit struct {
 	Limits
 
 	Asset   client.Asset `json:"-"`
+	Fee     string       `json:"fee,omitempty"` // what a first deposit to a supply address is expected to cost
 	network string       // as OnNetwork returns it
 	notes   []string     // what else the sender must know about the pool or the debt
 }
@@ -52,7 +53,7 @@ func DepositAddress(ctx context.Context, c *client.Client, a *client.Account, as
 	if err != nil {
 		return d, nil
 	}
-	if pool.MinDepositUntil != nil {
+	if d.Fee = pool.DepositFee; pool.MinDepositUntil != nil {
 		d.Minimum, d.MinimumUntil = pool.MinDeposit, pool.MinDepositUntil
 	}
 	switch d.Room = view.MaxDeposit(pool.Pool); {
@@ -94,10 +95,10 @@ func (d Deposit) Print(p *cli.Printer, label string, limits *cli.Printer) {
 	case d.MinimumUntil == nil:
 		limits.Remark("The node cannot quote the minimum now. A small transfer may not be credited.")
 	case !cli.IsZero(d.Minimum):
-		limits.Under("Minimum: " + exact(d.Minimum) + " per transfer (includes fees), until " + d.MinimumUntil.Format(time.RFC3339) + ".")
+		limits.Under("Minimum: " + exact(d.Minimum) + " per transfer (includes fees, quoted until " + d.MinimumUntil.Format(time.RFC3339) + ")")
 	}
 	if !cli.IsZero(d.Room) {
-		limits.Under("Room: " + exact(d.Room) + ". A larger deposit is suspended in full.")
+		limits.Remark("Room: " + exact(d.Room) + ". A larger deposit is suspended: none of it counts, and sending it back costs a fee.")
 	}
 	for _, note := range d.notes {
 		limits.Remark(note)

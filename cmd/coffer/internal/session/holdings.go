@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/internal/receipttext"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -82,7 +83,28 @@ func (w *Who) accountsOfKeys(ctx context.Context, s *Session) (accounts []Wallet
 }
 
 // ReceiptAdvice ends an answer that has found no loan, because no wallet lists an unsigned one.
-const ReceiptAdvice = "For a loan that you opened without a wallet, run coffer loan RECEIPT_FILE"
+const ReceiptAdvice = "For a loan that you opened without a wallet, pass its receipt: coffer loan FILE"
+
+// SelectReceipt selects the loan whose receipt is among the arguments, as a file or a link, and returns the others.
+func (w *Who) SelectReceipt(ctx context.Context, s *Session, args []string) ([]string, error) {
+	for i, arg := range args {
+		document, err := cli.ReadIfFile(arg)
+		if err != nil || !receipttext.Mentions(document) {
+			continue
+		}
+		if w.Account != "" {
+			return nil, cli.Usagef("a receipt and --account cannot be used together")
+		}
+		c, err := s.Pinned(ctx)
+		if err != nil {
+			return nil, err
+		}
+		terms, err := c.ReadReceipt(ctx, document)
+		w.Account = fmt.Sprintf("%x", terms.Command.Account)
+		return slices.Delete(slices.Clone(args), i, i+1), err
+	}
+	return args, nil
+}
 
 // Select makes the rest of the command act as if --account had named one of the holdings.
 func (w *Who) Select(s *Session, l WalletLoan) {

@@ -32,7 +32,7 @@ func Balances(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) 
 	p.Gap()
 	p.Row("POOL", "SUPPLIED", "WITHDRAWABLE", "BORROWED", "LIQUIDATION PRICE")
 	for _, x := range held {
-		pool := poolIn(pools, x.Pool)
+		pool := PoolIn(pools, x.Pool)
 		supplied, free, limit, owed, price := "–", "–", "", "–", "–"
 		if !cli.IsZero(x.Supplied) {
 			supplied = cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol)
@@ -47,7 +47,9 @@ func Balances(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) 
 			price = strings.TrimSpace(x.LiquidationSide() + " " + cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
 		}
 		p.Row(x.Pool, supplied, free, owed, price)
-		p.Remark(limit)
+		if a.Loan == nil || x.MaxWithdrawLimit != "MAX_LTV" { // It goes without saying that a loan holds its collateral.
+			p.Remark(limit)
+		}
 		if !cli.IsZero(x.Supplied) && !cli.IsZero(pool.Deficit) {
 			p.Remark("The pool has " + DeficitOf(pool) + ". If it is not covered, lenders bear it.")
 		}
@@ -124,7 +126,7 @@ func automaticReturn(a *client.Account, pool string) (when string) {
 	case a.HasDebt():
 		return "once the loan is repaid"
 	}
-	return "as soon as it can be paid"
+	return "as soon as it can be paid, and in parts if it exceeds the pool's outflow cap"
 }
 
 // withdrawable returns how much of a supplied balance can be withdrawn now, and why the rest cannot. An

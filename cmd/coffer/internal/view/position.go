@@ -21,8 +21,8 @@ func PoolsOrNone(ctx context.Context, c *client.Client) []client.Pool {
 	return pools.Pools
 }
 
-// poolIn finds a pool by its ID. It returns the zero value if the pool is not in the list.
-func poolIn(pools []client.Pool, id string) client.Pool {
+// PoolIn finds a pool by its ID. It returns the zero value if the pool is not in the list.
+func PoolIn(pools []client.Pool, id string) client.Pool {
 	if i := slices.IndexFunc(pools, func(pool client.Pool) bool { return pool.ID == id }); i >= 0 {
 		return pools[i]
 	}
@@ -54,7 +54,7 @@ func LimitRows(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader)
 		if cli.IsZero(x.MaxBorrow) || a.IsUnsignedLoan() && !r.HasSigner {
 			continue
 		}
-		if code := blockedBy(poolIn(pools, x.Pool), "borrow"); code != "" {
+		if code := blockedBy(PoolIn(pools, x.Pool), "borrow"); code != "" {
 			p.Row(x.Pool+" available to borrow", "none")
 			p.Remark("Nothing can be borrowed now" + Because(code) + ".")
 			continue

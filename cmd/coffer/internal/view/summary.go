@@ -90,6 +90,13 @@ func SummaryRows(p *cli.Printer, s *client.Summary) {
 	}
 }
 
+// OutcomeRows is SummaryRows for a debt that has ended or whose collateral was sold. Otherwise, the balances say enough.
+func OutcomeRows(p *cli.Printer, s *client.Summary) {
+	if s != nil && (s.Ending != "" || len(s.Sales) > 0 || !s.Complete) {
+		SummaryRows(p, s)
+	}
+}
+
 // loanState says where a simple loan stands. The summary may be nil.
 func loanState(a *client.Account, s *client.Summary) string {
 	state := WithStatus(LoanPhases.Of(a.Loan.Phase), a.Loan.Status)
