@@ -33,7 +33,7 @@ func TestCommandsTellNetworksApart(t *testing.T) {
 	c := newCLIOnBase(t)
 	c.fails("deposit-address usdc", "ambiguous: write usdc.base (Base) or usdc.icp")
 	onBase, warning := c.succeeds("deposit-address usdc.base")
-	for _, want := range []string{"on Base (network eip155:1338)", "also yours on Ethereum", "return-token", "any other network", "USDC on Base in one transfer"} {
+	for _, want := range []string{"on Base (network eip155:1338)", "also yours on Ethereum", "return-token", "any other network", "USDC on Base per transfer"} {
 		if !strings.Contains(warning, want) {
 			t.Errorf("the warning lacks %q: %s", want, warning)
 		}

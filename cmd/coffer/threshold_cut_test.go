@@ -18,7 +18,7 @@ func TestThresholdCutIsShown(t *testing.T) {
 	schedule := "to 45% in steps from " + first.Format(time.RFC3339) + " to " + first.AddDate(0, 0, 34).Format(time.RFC3339)
 
 	c.prints("markets", schedule)
-	for _, line := range []string{"borrow 30000 usdt.eth --to " + ethPayee, "position", "account", "show " + c.account} {
+	for _, line := range []string{"borrow 30000 usdt.eth --to " + ethPayee, "position", "show " + c.account, "account"} { // The last one waits for a proof, so interest accrues.
 		c.prints(line, schedule, "health factor would then be 0.75", "can be liquidated as soon as")
 	}
 

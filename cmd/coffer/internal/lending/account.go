@@ -2,6 +2,7 @@ package lending
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -147,8 +148,11 @@ func addressRows(ctx context.Context, p *cli.Printer, c *client.Client, a *clien
 				d, err = session.DepositAddress(ctx, c, a, asset, purpose)
 			}
 			label := purpose + " address on " + cli.Name(pool.Chain) + " for " + cli.Name(pool.Symbol)
-			if err != nil { // The other addresses are verified without it.
+			if err != nil {
 				p.Row(label, "not available now")
+				if errors.Is(err, client.ErrUncertified) { // Each further address would wait as long.
+					return
+				}
 				continue
 			}
 			d.Print(p, label, p)

@@ -89,16 +89,15 @@ func (d Deposit) Print(p *cli.Printer, label string, limits *cli.Printer) {
 	if d.ICRC1 != "" && d.ICRC1 != d.Pay() {
 		limits.Under("For wallets that ask for a principal: " + d.ICRC1)
 	}
-	exact := func(units string) string { return cli.Exact(units, d.Asset.Decimals, d.Asset.Symbol) }
 	switch {
 	case d.Room == "0":
 	case d.MinimumUntil == nil:
 		limits.Remark("The node cannot quote the minimum now. A small transfer may not be credited.")
 	case !cli.IsZero(d.Minimum):
-		limits.Under("Minimum: " + exact(d.Minimum) + " per transfer (includes fees, quoted until " + d.MinimumUntil.Format(time.RFC3339) + ")")
+		limits.Under("Minimum: " + d.Exact(d.Minimum) + " per transfer (includes fees, quoted until " + d.MinimumUntil.Format(time.RFC3339) + ")")
 	}
 	if !cli.IsZero(d.Room) {
-		limits.Remark("Room: " + exact(d.Room) + ". A larger deposit is suspended: none of it counts, and sending it back costs a fee.")
+		limits.Remark("Room: " + d.Exact(d.Room) + ". A larger deposit is suspended: none of it counts, and sending it back costs a fee.")
 	}
 	for _, note := range d.notes {
 		limits.Remark(note)
