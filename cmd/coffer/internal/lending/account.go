@@ -142,20 +142,21 @@ func addressRows(ctx context.Context, p *cli.Printer, c *client.Client, a *clien
 			if purpose == client.Supply && !supplies || purpose == client.Repay && cli.IsZero(session.PositionIn(a, pool.ID).Owed) {
 				continue
 			}
-			asset, err := c.AssetNamed(ctx, pool.ID)
-			var d session.Deposit
-			if err == nil {
-				d, err = session.DepositAddress(ctx, c, a, asset, purpose)
-			}
 			label := purpose + " address on " + cli.Name(pool.Chain) + " for " + cli.Name(pool.Symbol)
+			asset, err := c.AssetNamed(ctx, pool.ID)
 			if err != nil {
 				p.Row(label, "not available now")
-				if errors.Is(err, client.ErrUncertified) { // Each further address would wait as long.
-					return
-				}
 				continue
 			}
-			d.Print(p, label, p)
+			switch d, err := session.DepositAddress(ctx, c, a, asset, purpose); {
+			case errors.Is(err, client.ErrNoAddress):
+				p.Row(label, "not available yet")
+			case err != nil: // Each further address would fail too, and may take as long.
+				p.Row("No further address can be verified now. coffer supply says why.")
+				return
+			default:
+				d.Print(p, label, p)
+			}
 		}
 	}
 }
