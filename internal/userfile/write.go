@@ -16,7 +16,7 @@ import (
 // A Policy says which existing file Write may replace. Except under New, that includes an empty file and a device.
 type Policy struct {
 	replaces func(path string, old []byte) bool // nil if the path must be free
-	owner    string                             // what the only replaceable file is called, if there is one
+	why      string                             // completes a refusal
 	public   bool                               // Everybody may read a new file.
 }
 
@@ -25,18 +25,29 @@ var (
 	New = Policy{}
 	// Unused replaces no content.
 	Unused = Policy{replaces: func(string, []byte) bool { return false }}
-	// Output replaces any file except a wallet, a key, a receipt, a pin or a backup.
-	Output = Policy{replaces: func(path string, old []byte) bool { return valuable(path, old) == "" }}
-	// Report is Output for a file that others may read. An existing file keeps its mode.
-	Report = Policy{replaces: Output.replaces, public: true}
 	// Edit replaces any file. It is only for a caller that has just read the file, and verified that it is its own.
 	Edit = Policy{replaces: func(string, []byte) bool { return true }}
 )
 
+// Output replaces the command's own earlier output, which isOwn recognizes, and any file that cannot be a wallet, a key,
+// a receipt, a pin or a backup. name says what that output is called.
+func Output(name string, isOwn func(old []byte) bool) Policy {
+	return Policy{
+		replaces: func(path string, old []byte) bool { return isOwn(old) || !mayBeValuable(path, old) },
+		why:      ", because it is not " + name + ", and may be a wallet, a key, a receipt, a pin or a backup",
+	}
+}
+
+// Public returns the policy for a file that others may read. An existing file keeps its mode.
+func (p Policy) Public() Policy {
+	p.public = true
+	return p
+}
+
 // State replaces only a JSON object that decodes into a T, and that has either no other fields or all the given
 // ones. Those are the fields that every release writes. name says what such a file is called.
 func State[T any](name string, fields ...string) Policy {
-	return Policy{owner: name, replaces: func(_ string, old []byte) bool {
+	return Policy{why: ", because it is damaged or is not " + name, replaces: func(_ string, old []byte) bool {
 		var object map[string]json.RawMessage
 		if json.Unmarshal(old, &object) != nil {
 			return false
@@ -60,7 +71,7 @@ func (e *ExistsError) Error() string {
 func (*ExistsError) Is(target error) bool { return target == fs.ErrExist }
 
 // Write durably saves data at a path that a user has chosen, unless the policy protects the file that is there.
-// Every such write of a command goes through it, or through Create. Only the owner may read the file, except under Report.
+// Every such write of a command goes through it, or through Create. Only the owner may read the file, unless the policy is public.
 func Write(path string, data []byte, p Policy) error {
 	if p.replaces == nil {
 		return Create(path, func(f *os.File) error {
@@ -134,11 +145,5 @@ func (p Policy) read(path string, next []byte) ([]byte, error) {
 	if old = bytes.TrimSpace(old); len(old) == 0 || p.replaces(path, old) {
 		return old, nil
 	}
-	switch what := valuable(path, old); {
-	case what != "":
-		return nil, &ExistsError{path, ", because it looks like " + what}
-	case p.owner != "":
-		return nil, &ExistsError{path, ", because it is damaged or is not " + p.owner}
-	}
-	return nil, &ExistsError{path: path}
+	return nil, &ExistsError{path, p.why}
 }

@@ -17,6 +17,8 @@ type testState struct {
 	Place   int    `json:"place"`
 }
 
+var output = Output("a report", func(old []byte) bool { return strings.HasPrefix(string(old), "Report") })
+
 var testStateFile = State[testState]("a test's state", "through", "place")
 
 // replaced writes over a file with the given name and content, and reports whether that succeeded.
@@ -49,25 +51,24 @@ func TestNoPolicyForOutputReplacesWhatIsValuable(t *testing.T) {
 	for name, content := range map[string]string{
 		"wallet":            wallet,
 		"wallet in UTF-16":  string(wide),
-		"truncated wallet":  wallet[:50],
-		"pin":               `{"cluster": "c", "keys": [{"masterPub": "02"}]}`,
+		"pin":               `{"cluster": "c", "keys": [{"masterPub": "02` + key + `"}]}`,
 		"guardian":          key + "\n",
-		"watcher":           `{"guardian": "g", "secret": "c2VjcmV0"}`,
+		"watcher":           `{"guardian": "g", "secret": "q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83v+SNF/4k="}`,
 		"exported":          "cVpF924EspNh8KjYsfhgY96mmxvT6DgdWiTYMtMjuM74hJaU5psW\n",
 		"phrase":            strings.Repeat("abandon ", 11) + "about",
-		"identity":          "# created: 2027\nAGE-SECRET-KEY-1QQQ\n",
+		"identity":          "# created: 2027\nAGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ\n",
 		"solana":            "[" + strings.Repeat("17,", 63) + "17]",
-		"backup":            "coffer-backup/1\nrest",
+		"backup":            "coffer-backup/1\n\x00\x00\x01\x20header",
 		"share":             "\xa3\x01\x02\x03\x58\x20 ciphertext",
-		"kit":               "Keep this.\n-----BEGIN COFFER ESCROW-----\n{}",
-		"link":              "Hello,\n> https://node.example/%23/receipt/Q29mZmVy",
-		"typed receipt":     "Coffer asks you\n  Action: Open loan\n  Collateral: 1",
-		"sent":              `[{"text": "Coffer asks you to authorise this request"}]`,
+		"link":              "Hello,\n> https://node.example/%23/receipt/Q29mZmVyIGFza3MgeW91IHRvIGF1\n> dGhvcmlzZQ",
+		"typed receipt":     "Action: Open loan\n  Salt: " + key[:32],
+		"numbered phrase":   strings.Repeat("1. Abandon\r\n", 12),
+		"environment":       "API=http://127.0.0.1:7001\nSIGNER=0x" + key,
 		"passphrase":        "correct horse battery staple\n",
 		"notify.secret":     "ntfy://ntfy.example/topic\n",
 		"n1-passphrase.txt": "correct horse battery staple\n",
 	} {
-		for _, p := range []Policy{New, Unused, Output, Report, testStateFile} {
+		for _, p := range []Policy{New, Unused, output, output.Public(), testStateFile} {
 			if replaced(t, name, content, p) {
 				t.Errorf("the file %q was replaced", name)
 			}
@@ -82,7 +83,8 @@ func TestPolicies(t *testing.T) {
 	}{
 		{old: "", unused: true, output: true, state: true},
 		{old: "\r\n", unused: true, output: true, state: true},
-		{old: "an earlier report", output: true},
+		{old: "A note of mine.\n" + strings.Repeat("-", 40), output: true},
+		{old: "Report of the cluster " + strings.Repeat("5a", 32), output: true},
 		{old: "<!doctype html><p>Seed: 1", output: true},
 		{old: `{"through": 7, "place": 0}`, output: true, state: true},
 		{old: `{"through": 7}`, output: true, state: true},
@@ -92,7 +94,7 @@ func TestPolicies(t *testing.T) {
 		{old: `{"through": 7, "pla`, output: true},
 		{old: `[1, 2]`, output: true},
 	} {
-		got := [4]bool{replaced(t, "f", tc.old, New), replaced(t, "f", tc.old, Unused), replaced(t, "f", tc.old, Output), replaced(t, "f", tc.old, testStateFile)}
+		got := [4]bool{replaced(t, "f", tc.old, New), replaced(t, "f", tc.old, Unused), replaced(t, "f", tc.old, output), replaced(t, "f", tc.old, testStateFile)}
 		if want := [4]bool{tc.created, tc.unused, tc.output, tc.state}; got != want {
 			t.Errorf("%q: New, Unused, Output and State gave %v, want %v", tc.old, got, want)
 		}
@@ -102,10 +104,10 @@ func TestPolicies(t *testing.T) {
 func TestLinkToAWalletIsNotFollowedOverIt(t *testing.T) {
 	dir := t.TempDir()
 	wallet, link := filepath.Join(dir, "wallet.json"), filepath.Join(dir, "report.html")
-	if err := errors.Join(os.WriteFile(wallet, []byte(`{"bitcoinKey": "00"}`), 0o600), os.Symlink(wallet, link)); err != nil {
+	if err := errors.Join(os.WriteFile(wallet, []byte(strings.Repeat("5a", 32)), 0o600), os.Symlink(wallet, link)); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(link, []byte("page"), Report); err == nil || !strings.Contains(err.Error(), "looks like a wallet") {
+	if err := Write(link, []byte("page"), output.Public()); err == nil || !strings.Contains(err.Error(), "may be a wallet") {
 		t.Errorf("got %v", err)
 	}
 }

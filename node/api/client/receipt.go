@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/receipttext"
@@ -90,19 +89,19 @@ func receiptText(g *address.Grammar, terms receipttext.Terms) string {
 	return text
 }
 
-// caseless matches the values of a payee that have no case, or whose case follows from them: all but those in base58.
-var caseless = regexp.MustCompile(`^(none$|eip155:|icp:|bip122:\w+:(bc|tb|bcrt|[tr]?ltc)1)`)
-
-// canonicalPayee restores the case of an address, on the chains where case is not part of it.
+// canonicalPayee restores the case of an Ethereum address, and of a value that was typed in capitals. No intact receipt
+// has such a value, so an address in base58 keeps its case.
 func canonicalPayee(g *address.Grammar, value string) string {
 	lower := strings.ToLower(value)
-	if !caseless.MatchString(lower) {
-		return value
+	if strings.HasPrefix(lower, address.NamespaceEthereum+":") {
+		if to, err := typed.Address(lower, g.Chains...); err == nil {
+			return to.String()
+		}
 	}
-	if to, err := typed.Address(lower, g.Chains...); err == nil && to.Namespace == address.NamespaceEthereum {
-		return to.String()
+	if lower == "none" || value == strings.ToUpper(value) {
+		return lower
 	}
-	return lower
+	return value
 }
 
 func (c *Client) verifyReceipt(ctx context.Context, text string) (Action, error) {

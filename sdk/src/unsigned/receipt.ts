@@ -101,15 +101,14 @@ export function parseReceipt(c: Cluster, saved: string): Receipt {
   return receipt ?? invalid('it contains no complete link to a loan')
 }
 
-/** Matches the addresses that have no case, or whose case follows from them: all but those in base58. */
-const caseless = /^(eip155:|icp:|bip122:\w+:(bc|tb|bcrt|[tr]?ltc)1)/
-
 /** Restores the ledger's spelling of terms, and verifies that their account ID commits to it. */
 function verifyTerms(c: Cluster, found: FoundTerms): Receipt {
   const lower = (label: keyof FoundTerms): string => found[label].toLowerCase()
   const amount = (label: keyof FoundTerms, pool: string): string =>
     found[label].toUpperCase().replace(new RegExp(`${c.grammar.pools[pool]?.symbol}$`), '')
-  const address = (label: keyof FoundTerms): string => (caseless.test(lower(label)) ? payee(lower(label)) : found[label])
+  // No intact receipt has a value in capitals, so an address in base58 keeps its case.
+  const address = (label: keyof FoundTerms): string =>
+    lower(label).startsWith('eip155:') || found[label] === found[label].toUpperCase() ? payee(lower(label)) : found[label]
   if (lower('Cluster') !== c.pin.cluster) throw new CofferError('WRONG_CLUSTER', 'the receipt belongs to another cluster')
   const [pool, collateralPool] = [lower('Pool'), lower('Collateral pool')]
   let text = ''

@@ -11,7 +11,6 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
-	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -23,7 +22,7 @@ import (
 func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, []string) (*guardian.Order, []guardian.Payment, error)) *cobra.Command {
 	var out, set string
 	cmd = guardianCmd(cmd, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
-		if err := cli.CheckOutput("--out", out, userfile.Output); err != nil {
+		if err := cli.CheckOutput("--out", out, orderFile); err != nil {
 			return err
 		}
 		g.OnlySet = strings.ToLower(typed.Clean(set))

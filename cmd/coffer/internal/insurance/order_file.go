@@ -14,6 +14,12 @@ import (
 	"github.com/coffer-network/coffer/node/guardian"
 )
 
+// orderFile recognizes an order by its own fields, because claimants choose some of its text.
+var orderFile = userfile.Output("an order", func(old []byte) bool {
+	var o struct{ Why, PSBT *string }
+	return json.Unmarshal(old, &o) == nil && o.Why != nil && o.PSBT != nil
+})
+
 // ReadOrder reads an order file.
 func ReadOrder(file string) (*guardian.Order, error) {
 	var o guardian.Order
@@ -29,14 +35,14 @@ func WriteOrder(file string, o *guardian.Order) error {
 	if err != nil {
 		return err
 	}
-	return userfile.Write(file, append(b, '\n'), userfile.Output)
+	return userfile.Write(file, append(b, '\n'), orderFile)
 }
 
 // saveNewOrder is WriteOrder, but keeps the signatures in the file if they are for the same transaction. Guardians
 // verify those signatures when they sign or send the order.
 func saveNewOrder(s *session.Session, file string, o *guardian.Order) error {
 	earlier := new(guardian.Order)
-	_ = userfile.Output.Load(file, earlier) // Any other file has no signatures, and WriteOrder decides whether to replace it.
+	_ = orderFile.Load(file, earlier) // Any other file has no signatures, and WriteOrder decides whether to replace it.
 	switch old, next := packetOf(earlier), packetOf(o); {
 	case old == nil || next == nil || !slices.ContainsFunc(old.Inputs, func(in psbt.PInput) bool { return len(in.TaprootScriptSpendSig) > 0 }):
 	case old.UnsignedTx.TxHash() == next.UnsignedTx.TxHash():

@@ -141,7 +141,7 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 	view.OfferRows(p, a)
 	if len(x.Unfinished) > 0 {
 		p.Gap()
-		view.ActivityTable(p, x.Unfinished)
+		view.ActivityTable(p, withoutNodeText(x.Unfinished))
 	}
 	for _, t := range x.Unfinished {
 		if room := view.MaxDeposit(view.PoolIn(pools, t.Pool)); t.Kind == client.Supply && t.State != "CREDITED" && cli.IsLess(room, t.Amount) {
@@ -151,6 +151,22 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 	if summary != nil && len(summary.Sales) > 0 {
 		view.SummaryRows(p, summary)
 	}
+}
+
+// withoutNodeText keeps only the kinds, amounts and progress of transfers. A loan's address may follow them, so a node
+// must not be able to add a sentence of its own.
+func withoutNodeText(transfers []client.Activity) (list []client.Activity) {
+	for _, x := range transfers {
+		if x.Inflow != "" {
+			x.Outflow = 0 // It is the sweep.
+		}
+		x.Kind, x.Detail, x.Inflow, x.TxID, x.Return = cli.Name(x.Kind), "", "", "", nil
+		if x.Status == "action_required" {
+			x.Detail = "coffer history says what you can do"
+		}
+		list = append(list, x)
+	}
+	return list
 }
 
 // unfinishedTransfers returns an account's deposits and payouts that are on their way or wait for their owner. It leaves
@@ -205,13 +221,14 @@ func refresh(ctx context.Context, h session.Holdings) (waiting string, _ error) 
 		if err != nil {
 			return "", err
 		}
-		h.Open[i].Account, waiting = a, cmp.Or(waiting, expected(a, transfers, len(h.Open) == 1))
+		alone := !slices.ContainsFunc(h.Open, func(other session.WalletLoan) bool { return other.ID != l.ID && (other.InUse() || other.Loan != nil) })
+		h.Open[i].Account, waiting = a, cmp.Or(waiting, expected(a, transfers, alone))
 	}
 	return waiting, nil
 }
 
-// expected says what an account is waiting for, or returns "". Only an account that is shown alone waits for its first
-// coins, because a wallet may have an empty account or an abandoned loan beside the one that its owner means.
+// expected says what an account is waiting for, or returns "". An account waits for its first coins only if it is the
+// only one that matters, because a wallet may have an empty account or an abandoned loan beside the one that its owner means.
 func expected(a *client.Account, transfers []client.Activity, alone bool) string {
 	if i := slices.IndexFunc(transfers, view.InProgress); i >= 0 {
 		x := transfers[i]

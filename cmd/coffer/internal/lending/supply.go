@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -98,12 +99,17 @@ func openIfNew(ctx context.Context, s *session.Session, w *session.Who, wallet *
 	}
 	a, err := c.Account(ctx, id)
 	isNew := client.IsCode(err, "UNKNOWN_ACCOUNT") || err == nil && len(a.Controllers) == 0
-	if w.Account != "" || !isNew {
+	if w.Account != "" || err != nil && !isNew {
 		return a, err
 	}
 	signer, err := wallet.Signer(w.With)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, cli.UsageError(err)
+	case !isNew && !slices.Contains(a.Controllers, signer.ID().String()):
+		return nil, fmt.Errorf("the selected key no longer controls the account %s, so it could not withdraw a deposit: use another key", id)
+	case !isNew:
+		return a, nil
 	}
 	if _, other := session.OtherAccount(ctx, c, wallet, signer); other != "" && !s.Cmd.Flags().Changed("with") {
 		return nil, cli.Usagef("select a key with --with. To open a second account, pass --with %s", w.With)

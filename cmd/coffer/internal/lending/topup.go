@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
+	"unicode"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -73,6 +75,9 @@ loan that you opened without a wallet by its RECEIPT, as a file or a link.`,
 			if amount != "" {
 				p.Row("send", out.Exact(out.Send))
 			}
+			if awaitsGrant(a) {
+				p.Row("collateral deadline", a.Loan.Until.UTC().Format(time.RFC3339))
+			}
 			if quote != nil {
 				view.QuoteRows(p, "needed", result, quote, asset.Decimals, asset.Symbol)
 			}
@@ -82,7 +87,10 @@ loan that you opened without a wallet by its RECEIPT, as a file or a link.`,
 			}
 			view.SuspendedRows(p, a, session.PositionIn(a, asset.ID), s.Reader(a))
 		})
-		if warn(); full != nil {
+		if warn(); err == nil && awaitsGrant(a) && amount == "" {
+			return s.ShowNextStep(ctx, h.Client, a, &d)
+		}
+		if full != nil {
 			s.Note("\nWarning: %v.\n%s\nA repayment always counts:\n  %s", full, view.SuspendedTopUp, s.LoanCommand(a.ID, "repay"))
 		} else {
 			s.Note("\nThe coins protect the loan once they are final. Follow them with:\n  %s", s.LoanCommand(a.ID, "balance --wait"))
@@ -94,7 +102,7 @@ loan that you opened without a wallet by its RECEIPT, as a file or a link.`,
 	return cmd
 }
 
-// transferArguments reads the optional arguments AMOUNT, ASSET and RECEIPT. No asset's symbol begins with a digit.
+// transferArguments reads the optional arguments AMOUNT, ASSET and RECEIPT.
 func transferArguments(ctx context.Context, s *session.Session, w *session.Who, args []string) (amount, asset string, err error) {
 	switch args, err = w.SelectReceipt(ctx, s, args); {
 	case err != nil || len(args) == 0:
@@ -103,7 +111,7 @@ func transferArguments(ctx context.Context, s *session.Session, w *session.Who, 
 		return "", "", cli.Usagef("expected an amount, an asset or both, as in 100 usdt.eth")
 	case len(args) == 2:
 		return args[0], args[1], nil
-	case typed.IsMax(args[0]) || strings.IndexAny(typed.Clean(args[0]), "0123456789.,") == 0:
+	case typed.IsMax(args[0]) || !strings.ContainsFunc(args[0], unicode.IsLetter):
 		return args[0], "", nil
 	}
 	return "", args[0], nil

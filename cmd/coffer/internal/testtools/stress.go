@@ -162,6 +162,10 @@ func (f *stressFlags) readFiles(cmd *cobra.Command, cfg *stress.Config) (err err
 	return checkPagePath(f.html, inputs)
 }
 
+var pageFile = userfile.Output("an earlier report", func(old []byte) bool {
+	return bytes.Contains(old, []byte("<title>Coffer stress test</title>"))
+}).Public()
+
 func checkPagePath(path string, inputs []string) error {
 	if path == "" {
 		return nil
@@ -178,7 +182,7 @@ func checkPagePath(path string, inputs []string) error {
 			return cli.Usagef("--html %s would overwrite an input of the run: name another file", path)
 		}
 	}
-	return cli.CheckOutput("--html", path, userfile.Report)
+	return cli.CheckOutput("--html", path, pageFile)
 }
 
 func (f *stressFlags) report(cmd *cobra.Command, result *stress.Result) (err error) {
@@ -194,7 +198,7 @@ func (f *stressFlags) report(cmd *cobra.Command, result *stress.Result) (err err
 	if err := result.WriteHTML(&page); err != nil {
 		return err
 	}
-	if err := userfile.Write(f.html, page.Bytes(), userfile.Report); err != nil {
+	if err := userfile.Write(f.html, page.Bytes(), pageFile); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "Wrote the report with charts to", typed.Printable(f.html))
