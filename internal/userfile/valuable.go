@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"unicode/utf8"
 )
 
 // Keys come in too many formats to list. What they have in common is a long random value, a list of words or of bytes, or
@@ -23,6 +24,6 @@ func mayBeValuable(path string, old []byte) bool {
 	isRandom := func(value []byte) bool {
 		return bytes.ContainsAny(value, "0123456789") && len(bytes.Trim(value, "-=_")) >= 32
 	}
-	return secretName.MatchString(filepath.Base(path)) || binary.Match(old) || phraseOrBytes.Match(old) ||
+	return secretName.MatchString(filepath.Base(path)) || binary.Match(old) || !utf8.Valid(old) || phraseOrBytes.Match(old) ||
 		slices.ContainsFunc(longValue.FindAll(old, -1), isRandom)
 }

@@ -33,7 +33,7 @@ var (
 // a receipt, a pin or a backup. name says what that output is called.
 func Output(name string, isOwn func(old []byte) bool) Policy {
 	return Policy{
-		replaces: func(path string, old []byte) bool { return isOwn(old) || !mayBeValuable(path, old) },
+		replaces: func(path string, old []byte) bool { return isOwn(textOf(old)) || !mayBeValuable(path, old) },
 		why:      ", because it is not " + name + ", and may be a wallet, a key, a receipt, a pin or a backup",
 	}
 }
@@ -48,6 +48,7 @@ func (p Policy) Public() Policy {
 // ones. Those are the fields that every release writes. name says what such a file is called.
 func State[T any](name string, fields ...string) Policy {
 	return Policy{why: ", because it is damaged or is not " + name, replaces: func(_ string, old []byte) bool {
+		old = textOf(old)
 		var object map[string]json.RawMessage
 		if json.Unmarshal(old, &object) != nil {
 			return false
@@ -109,13 +110,13 @@ func (p Policy) Check(path string) error {
 // Load decodes the JSON file that Write will later replace. It leaves into unchanged if the file is missing or empty.
 func (p Policy) Load(path string, into any) error {
 	old, err := p.read(path, nil)
-	if err != nil || len(old) == 0 {
+	if old = textOf(old); err != nil || len(old) == 0 {
 		return err
 	}
 	return json.Unmarshal(old, into)
 }
 
-// read returns the text at a path, unless the policy forbids replacing it with next.
+// read returns the content at a path, unless the policy forbids replacing it with next.
 func (p Policy) read(path string, next []byte) ([]byte, error) {
 	if _, err := os.Lstat(path); err == nil && p.replaces == nil {
 		return nil, &ExistsError{path: path}
@@ -136,14 +137,16 @@ func (p Policy) read(path string, next []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("examine the existing file: %w", err)
 	}
-	if bytes.Equal(old, next) {
-		return old, nil
-	}
-	if text, err := typed.UTF8(old); err == nil {
-		old = text
-	}
-	if old = bytes.TrimSpace(old); len(old) == 0 || p.replaces(path, old) {
+	if bytes.Equal(old, next) || len(textOf(old)) == 0 || p.replaces(path, old) {
 		return old, nil
 	}
 	return nil, &ExistsError{path, p.why}
+}
+
+// textOf returns a file's text without surrounding space, however an editor has saved it.
+func textOf(b []byte) []byte {
+	if text, err := typed.UTF8(b); err == nil {
+		b = text
+	}
+	return bytes.TrimSpace(b)
 }
