@@ -145,7 +145,7 @@ func (p Policy) read(path string, next []byte) ([]byte, error) {
 
 // textOf returns a file's text without surrounding space, however an editor has saved it.
 func textOf(b []byte) []byte {
-	if text, err := typed.UTF8(b); err == nil {
+	if text, err := typed.File(b); err == nil {
 		b = text
 	}
 	return bytes.TrimSpace(b)

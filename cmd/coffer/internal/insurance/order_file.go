@@ -47,7 +47,7 @@ func saveNewOrder(s *session.Session, file string, o *guardian.Order) error {
 	case old == nil || next == nil || !slices.ContainsFunc(old.Inputs, func(in psbt.PInput) bool { return len(in.TaprootScriptSpendSig) > 0 }):
 	case old.UnsignedTx.TxHash() == next.UnsignedTx.TxHash():
 		o.PSBT = earlier.PSBT
-		s.Note("%s already has this order, and keeps its signatures.", file)
+		s.Note("%s already has this order, and keeps its signatures. To discard them, delete the file and run this command again.", file)
 	default:
 		s.Warn("This order differs from the signed one in %s, which it replaces. Those signatures are not valid for it.", file)
 	}

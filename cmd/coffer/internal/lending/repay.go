@@ -50,6 +50,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		if err != nil {
 			return err
 		}
+		if assetName == "" && s.Receipt != nil {
+			assetName = s.Receipt.Command.Pool
+		}
 		c, acc, asset, err := debtToRepay(ctx, s, &w, assetName)
 		if err != nil {
 			return err

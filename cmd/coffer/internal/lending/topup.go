@@ -125,6 +125,13 @@ func awaitsGrant(a *client.Account) bool {
 // collateralOf returns the named asset, or else the account's only collateral. A simple loan takes no other asset,
 // because it would not return that.
 func collateralOf(ctx context.Context, c *client.Client, a *client.Account, name string) (client.Asset, error) {
+	all, err := c.Pools(ctx)
+	if err != nil {
+		return client.Asset{}, err
+	}
+	counts := func(id string) bool {
+		return slices.ContainsFunc(all.Pools, func(p client.Pool) bool { return p.ID == id && p.LT > 0 })
+	}
 	var pools []string
 	switch {
 	case a.Escrow != nil:
@@ -133,7 +140,7 @@ func collateralOf(ctx context.Context, c *client.Client, a *client.Account, name
 		pools = []string{a.Loan.CollateralPool}
 	default:
 		for _, x := range a.Health.Positions {
-			if !cli.IsZero(x.Supplied) {
+			if !cli.IsZero(x.Supplied) && counts(x.Pool) {
 				pools = append(pools, cli.Name(x.Pool))
 			}
 		}
@@ -145,8 +152,12 @@ func collateralOf(ctx context.Context, c *client.Client, a *client.Account, name
 		name = pools[0]
 	}
 	asset, err := assetAmong(ctx, c, name, pools)
-	if err == nil && a.Loan != nil && asset.ID != pools[0] {
+	switch {
+	case err != nil:
+	case a.Loan != nil && asset.ID != pools[0]:
 		err = cli.Usagef("this loan's collateral is %s, and it would not return %s automatically", cli.Name(pools[0]), asset.ID)
+	case a.Escrow == nil && !counts(asset.ID):
+		err = cli.Usagef("%s cannot be collateral, so it would not protect the loan: name another asset, or repay", asset.ID)
 	}
 	return asset, err
 }

@@ -100,7 +100,7 @@ func (w *Who) SelectReceipt(ctx context.Context, s *Session, args []string) ([]s
 			return nil, err
 		}
 		terms, err := c.ReadReceipt(ctx, document)
-		w.Account = fmt.Sprintf("%x", terms.Command.Account)
+		w.Account, s.Receipt = fmt.Sprintf("%x", terms.Command.Account), &terms
 		return slices.Delete(slices.Clone(args), i, i+1), err
 	}
 	return args, nil

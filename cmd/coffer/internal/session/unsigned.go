@@ -24,7 +24,7 @@ func (s *Session) SendUnsigned(ctx context.Context, c *client.Client, a client.A
 // UnsignedLoanWarning verifies the terms of an unsigned loan. It returns a function that names the loan's payees, which
 // must accompany each of its addresses. For other accounts, that function does nothing.
 func (s *Session) UnsignedLoanWarning(ctx context.Context, c *client.Client, a *client.Account) (warn func(), err error) {
-	if !a.IsUnsignedLoan() {
+	if !a.IsUnsignedLoan() && s.Receipt == nil { // A node cannot avoid the check by denying a receipt that the user has.
 		return func() {}, nil
 	}
 	terms, err := c.TermsOf(ctx, a)
