@@ -53,8 +53,12 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		if assetName == "" && s.Receipt != nil {
 			assetName = s.Receipt.Command.Pool
 		}
+		named := w.Account
 		c, acc, asset, err := debtToRepay(ctx, s, &w, assetName)
 		if err != nil {
+			return err
+		}
+		if err := verifyChoice(ctx, s, c, acc, asset, w.Account != named, assetName); err != nil {
 			return err
 		}
 		part := typed.Max
@@ -125,6 +129,21 @@ func debtToRepay(ctx context.Context, s *session.Session, w *session.Who, name s
 	}
 	asset, unknown := assetAmong(ctx, c, name, debtsOf(a))
 	return c, a, asset, cmp.Or(unknown, err)
+}
+
+// verifyChoice checks what the user has not named, because the node's answers have selected it. An account from the
+// node's list must be proven to exist, and an unsigned loan's asset must be the one in its terms.
+func verifyChoice(ctx context.Context, s *session.Session, c *client.Client, a *client.Account, asset client.Asset, listed bool, name string) error {
+	if a.IsUnsignedLoan() && asset.ID != a.Loan.Pool && (s.Receipt != nil || !strings.EqualFold(typed.Clean(name), asset.ID)) {
+		return fmt.Errorf("this loan is repaid in %s, and it would not return %s automatically", cli.Name(a.Loan.Pool), asset.ID)
+	}
+	if !listed {
+		return nil
+	}
+	if _, err := c.DepositAddress(ctx, a.ID, asset, client.Supply); err != nil { // Only a supply address needs the proof.
+		return fmt.Errorf("%w\nTo repay without that check, pass --account with the ID that was shown when you opened the loan", err)
+	}
+	return nil
 }
 
 // onlyDebt returns the one debt that the wallet or the named account has.

@@ -91,7 +91,7 @@ loan that you opened without a wallet by its RECEIPT, as a file or a link.`,
 			return s.ShowNextStep(ctx, h.Client, a, &d)
 		}
 		if full != nil {
-			s.Note("\nWarning: %v.\n%s\nA repayment always counts:\n  %s", full, view.SuspendedTopUp, s.LoanCommand(a.ID, "repay"))
+			s.Note("\nWarning: %v.\n%s\nA repayment always counts:\n  %s", full, view.SuspendedTopUp, s.TransferCommand(a.ID, "repay"))
 		} else {
 			s.Note("\nThe coins protect the loan once they are final. Follow them with:\n  %s", s.LoanCommand(a.ID, "balance --wait"))
 		}

@@ -27,6 +27,7 @@ func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) 
 		var own *client.Account
 		if own, err = h.Client.Account(ctx, id); err == nil {
 			h.Open = []WalletLoan{{Account: own}}
+			w.warnIfUnlinked(s, own)
 		}
 	}
 	file, _ := s.WalletFile() // Look has reported any error of these two.
@@ -55,6 +56,20 @@ func (w *Who) Holdings(ctx context.Context, s *Session) (h Holdings, err error) 
 		}
 	}
 	return h, nil
+}
+
+// warnIfUnlinked warns if the account that the selected key has opened now belongs to other keys.
+func (w *Who) warnIfUnlinked(s *Session, own *client.Account) {
+	if w.Account != "" || len(own.Controllers) == 0 {
+		return
+	}
+	wallet, _, err := s.Wallet()
+	if err != nil {
+		return
+	}
+	if signer, err := wallet.Signer(w.With); err == nil && !slices.Contains(own.Controllers, signer.ID().String()) {
+		s.Warn("The selected key no longer controls the account %s, so it cannot withdraw from it.", own.ID)
+	}
 }
 
 // accountsOfKeys returns the accounts that the keys of the wallet file have opened, still control, and use.
@@ -101,6 +116,9 @@ func (w *Who) SelectReceipt(ctx context.Context, s *Session, args []string) ([]s
 		}
 		terms, err := c.ReadReceipt(ctx, document)
 		w.Account, s.Receipt = fmt.Sprintf("%x", terms.Command.Account), &terms
+		if document != arg {
+			s.ReceiptFile = arg
+		}
 		return slices.Delete(slices.Clone(args), i, i+1), err
 	}
 	return args, nil

@@ -28,6 +28,22 @@ func (s *Session) LoanCommand(account, words string) string {
 	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "signer", "file", "pin", "dir", "api")
 }
 
+// TransferCommand is LoanCommand for top-up and repay. It keeps a receipt's file, because an ID alone would let a node
+// deny the loan's terms.
+func (s *Session) TransferCommand(account, words string) string {
+	if s.ReceiptFile == "" {
+		return s.LoanCommand(account, words)
+	}
+	return "coffer " + words + " " + shellWord(s.ReceiptFile) + s.ChosenFlags("file", "pin", "dir", "api")
+}
+
+func shellWord(value string) string {
+	if plainWord.MatchString(value) {
+		return value
+	}
+	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+}
+
 // Reader describes this command's user as the reader of an account.
 func (s *Session) Reader(a *client.Account) view.Reader {
 	signer, _ := s.SignerAddress() // Wallet reports the error.
@@ -53,10 +69,8 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 				value = "=" + value
 			case name == "api" && strings.Contains(value, "@"), name == "bitcoin" && !strings.HasPrefix(value, "@"): // The URL may hold a password.
 				value = " URL"
-			case plainWord.MatchString(value):
-				value = " " + value
 			default:
-				value = " '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+				value = " " + shellWord(value)
 			}
 			line += " --" + name + value
 		}
@@ -142,7 +156,11 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 			return stepOfRemainder(*r.Remainder) + follow
 		}
 		text := fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\n", l.Outflow, a.ID+s.ChosenFlags("dir", "api"))
-		topUp, repay := s.LoanCommand(a.ID, "top-up"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool)
+		debt := a.Health.Positions[i].Pool
+		if a.IsUnsignedLoan() {
+			debt = l.Pool
+		}
+		topUp, repay := s.TransferCommand(a.ID, "top-up"), s.TransferCommand(a.ID, "repay "+debt)
 		switch x := PositionIn(a, l.CollateralPool); {
 		case x.TopUp == nil || cli.IsZero(x.TopUp.Amount):
 		case view.TopUpIsSuspended(x.TopUp):

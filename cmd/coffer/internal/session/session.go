@@ -28,7 +28,8 @@ type Session struct {
 	JSON    bool          // --json
 	Timeout time.Duration // --timeout
 
-	Receipt *client.Action // the verified terms, if a receipt has selected the account
+	Receipt     *client.Action // the verified terms, if a receipt has selected the account
+	ReceiptFile string         // the file that has that receipt, if any
 
 	payeeAmount string // with the fee on top, the base units that the payee must receive
 	locked      bool   // this command holds the wallet's lock
