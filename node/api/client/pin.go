@@ -148,7 +148,7 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 			return at, err
 		})
 		if err == nil && len(others) == 0 && purpose == Supply {
-			err = c.proveExistence(ctx, account)
+			err = c.ProveExistence(ctx, account)
 		}
 		if err == nil {
 			return at, nil
@@ -159,8 +159,12 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 	}
 }
 
-// proveExistence keeps a node from pretending to have opened an account, whose addresses nobody would watch.
-func (c *Client) proveExistence(ctx context.Context, account string) error {
+// ProveExistence keeps a node from pretending to have opened an account, whose addresses nobody would watch.
+// It waits briefly for the proof of a new account. Before protocol version 6, it checks nothing.
+func (c *Client) ProveExistence(ctx context.Context, account string) error {
+	if c.Pin() == nil {
+		return errNoPin
+	}
 	if quick, err := c.hasQuickRoots(ctx, new(Cluster)); err != nil || !quick { // The pin has the node's version.
 		return err
 	}

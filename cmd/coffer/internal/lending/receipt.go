@@ -81,9 +81,7 @@ func openReceipt(ctx context.Context, s *session.Session, name, file string) err
 	if err != nil {
 		return cli.Pending(err)
 	}
-	if document != name {
-		s.ReceiptFile = name
-	}
+	s.ReceiptFile = name
 	return showReceipt(ctx, s, c, account, document, file)
 }
 

@@ -53,12 +53,11 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		if assetName == "" && s.Receipt != nil {
 			assetName = s.Receipt.Command.Pool
 		}
-		named := w.Account
 		c, acc, asset, err := debtToRepay(ctx, s, &w, assetName)
 		if err != nil {
 			return err
 		}
-		if err := verifyChoice(ctx, s, c, acc, asset, w.Account != named, assetName); err != nil {
+		if err := verifyChoice(ctx, s, c, acc, asset, w.Listed, assetName); err != nil {
 			return err
 		}
 		part := typed.Max
@@ -140,7 +139,7 @@ func verifyChoice(ctx context.Context, s *session.Session, c *client.Client, a *
 	if !listed {
 		return nil
 	}
-	if _, err := c.DepositAddress(ctx, a.ID, asset, client.Supply); err != nil { // Only a supply address needs the proof.
+	if err := c.ProveExistence(ctx, a.ID); err != nil {
 		return fmt.Errorf("%w\nTo repay without that check, pass --account with the ID that was shown when you opened the loan", err)
 	}
 	return nil

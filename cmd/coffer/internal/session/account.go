@@ -11,7 +11,10 @@ import (
 )
 
 // Who holds the flags that select the signing key and the account.
-type Who struct{ With, Account string }
+type Who struct {
+	With, Account string
+	Listed        bool // Select has taken Account from a node's list of loans.
+}
 
 // Usage texts of flags that several commands define.
 const (

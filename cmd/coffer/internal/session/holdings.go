@@ -115,10 +115,7 @@ func (w *Who) SelectReceipt(ctx context.Context, s *Session, args []string) ([]s
 			return nil, err
 		}
 		terms, err := c.ReadReceipt(ctx, document)
-		w.Account, s.Receipt = fmt.Sprintf("%x", terms.Command.Account), &terms
-		if document != arg {
-			s.ReceiptFile = arg
-		}
+		w.Account, s.Receipt, s.ReceiptFile = fmt.Sprintf("%x", terms.Command.Account), &terms, arg
 		return slices.Delete(slices.Clone(args), i, i+1), err
 	}
 	return args, nil
@@ -126,7 +123,7 @@ func (w *Who) SelectReceipt(ctx context.Context, s *Session, args []string) ([]s
 
 // Select makes the rest of the command act as if --account had named one of the holdings.
 func (w *Who) Select(s *Session, l WalletLoan) {
-	w.Account = l.ID
+	w.Account, w.Listed = l.ID, l.listed
 	s.NoteKey(l)
 }
 

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 // wallet and key.
 func (s *Session) LoanCommand(account, words string) string {
 	if with := s.keys[account]; with != "" {
-		return s.commandFor(WalletLoan{&client.Account{ID: account}, with}, words)
+		return s.commandFor(WalletLoan{Account: &client.Account{ID: account}, with: with}, words)
 	}
 	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "signer", "file", "pin", "dir", "api")
 }
@@ -31,7 +32,7 @@ func (s *Session) LoanCommand(account, words string) string {
 // TransferCommand is LoanCommand for top-up and repay. It keeps a receipt's file, because an ID alone would let a node
 // deny the loan's terms.
 func (s *Session) TransferCommand(account, words string) string {
-	if s.ReceiptFile == "" {
+	if info, err := os.Stat(s.ReceiptFile); err != nil || !info.Mode().IsRegular() || strings.HasPrefix(s.ReceiptFile, "/dev/") { // It must be readable again.
 		return s.LoanCommand(account, words)
 	}
 	return "coffer " + words + " " + shellWord(s.ReceiptFile) + s.ChosenFlags("file", "pin", "dir", "api")

@@ -29,7 +29,7 @@ type Session struct {
 	Timeout time.Duration // --timeout
 
 	Receipt     *client.Action // the verified terms, if a receipt has selected the account
-	ReceiptFile string         // the file that has that receipt, if any
+	ReceiptFile string         // the argument from which that receipt was read, if it may be a file
 
 	payeeAmount string // with the fee on top, the base units that the payee must receive
 	locked      bool   // this command holds the wallet's lock

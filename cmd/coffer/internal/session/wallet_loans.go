@@ -46,7 +46,8 @@ func WalletKeys(wallet *client.Wallet) (keys []WalletKey) {
 // WalletLoan is a simple or escrow loan, with the name of the key that signed it if that is known.
 type WalletLoan struct {
 	*client.Account
-	with string
+	with   string
+	listed bool // The ID comes from the node's list, and was not derived from a key or typed.
 }
 
 // OpenLoans returns the open simple and escrow loans of the keys, each kind's newest first. With an
@@ -65,6 +66,9 @@ func loansOf(ctx context.Context, c *client.Client, keys ...WalletKey) (loans []
 				return loans, err
 			}
 			own, err := readLoans(ctx, c, key, ids)
+			for i := range own {
+				own[i].listed = true
+			}
 			if loans = append(loans, own...); err != nil {
 				return loans, err
 			}
@@ -93,7 +97,7 @@ func readLoans(ctx context.Context, c *client.Client, key WalletKey, ids []strin
 		case err != nil:
 			return loans, err
 		default:
-			loans = append(loans, WalletLoan{a, key.with})
+			loans = append(loans, WalletLoan{Account: a, with: key.with})
 		}
 	}
 	return loans, nil
