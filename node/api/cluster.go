@@ -251,7 +251,7 @@ func (v view) custody() []client.Custody {
 		row, _ := v.Solvency.Get(a.ID)
 		b := row.Newest
 		out = append(out, client.Custody{
-			Asset: a.ID, Height: b.Height, Amount: b.Amount.String(), Leaving: b.Leaving.String(), Books: b.Books.String(),
+			Asset: a.ID, Height: b.Height, Counted: atOrNil(b.Asked), Amount: b.Amount.String(), Leaving: b.Leaving.String(), Books: b.Books.String(),
 			Nobodys: row.Unattributed.String(), AtGas: row.AtGas.String(), Missing: b.Missing().String(), Good: atOrNil(row.Good), Halted: v.haltCauses(a),
 		})
 	}

@@ -288,16 +288,16 @@ func TestInsolvencyIsTold(t *testing.T) {
 		t.Fatalf("no custody of USDT: %+v", st.Custody)
 		return client.Custody{}
 	}
-	if got := custody(); got.Height != 0 || got.Good != nil || got.Halted != "" {
+	if got := custody(); got.Height != 0 || got.Counted != nil || got.Good != nil || got.Halted != "" {
 		t.Errorf("never weighed: %+v", got)
 	}
 	w.Weigh("usdt.eth", 0)
-	if got := custody(); got.Good == nil || got.Missing != "0" || got.Halted != "" || got.Amount != got.Books {
+	if got := custody(); got.Good == nil || got.Counted == nil || !got.Counted.Equal(*got.Good) || got.Missing != "0" || got.Halted != "" || got.Amount != got.Books {
 		t.Errorf("covered: %+v", got)
 	}
 	const stolen = 5_000_000_000 // more than the payout that is under way
 	w.Weigh("usdt.eth", stolen)
-	if got := custody(); got.Good != nil || got.Missing != "5000000000" || !strings.Contains(got.Halted, "5000000000 missing") {
+	if got := custody(); got.Good != nil || got.Counted == nil || got.Missing != "5000000000" || !strings.Contains(got.Halted, "5000000000 missing") {
 		t.Errorf("stolen: %+v", got)
 	}
 	why, err := w.client.Why(w.ctx, r.Outflow)

@@ -1999,6 +1999,11 @@ export interface components {
             books: string;
             /**
              * Format: date-time
+             * @description The start time of the reconciliation to which amount, leaving, books and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0.
+             */
+            counted?: string;
+            /**
+             * Format: date-time
              * @description The start time of the latest successful reconciliation. If it is absent or more than ten minutes old, members sign no payouts of this asset.
              */
             good?: string;

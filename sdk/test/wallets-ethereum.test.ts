@@ -221,3 +221,8 @@ test('links into phone wallets keep the page and drop its credentials', () => {
     if (name !== 'MetaMask') assert.equal(new URL(url).hash, '', name)
   }
 })
+
+test('links into phone wallets can be limited to the wallets of one chain', () => {
+  const on = (chain: string) => walletLinks('https://app.example/', chain).map(link => link.name)
+  assert.deepEqual([on('bip122:000000000019d6689c085ae165831e93'), on('icp:mainnet')], [['Xverse', 'OKX Wallet'], []])
+})

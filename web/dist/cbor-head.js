@@ -1,1 +1,1 @@
-import{nr as e}from"./app.js";function t(t,n){let r=BigInt(n);if(r<24n)return Uint8Array.of(t|Number(r));let i=[1,2,4,8].find(e=>r<1n<<BigInt(8*e));return Uint8Array.of(t|24+Math.log2(i),...e(r.toString(16).padStart(2*i,`0`)))}export{t};
+import{yr as e}from"./app.js";function t(t,n){let r=BigInt(n);if(r<24n)return Uint8Array.of(t|Number(r));let i=[1,2,4,8].find(e=>r<1n<<BigInt(8*e));return Uint8Array.of(t|24+Math.log2(i),...e(r.toString(16).padStart(2*i,`0`)))}export{t};

@@ -3,6 +3,7 @@ import { read } from 'coffer-sdk'
 import { type Component, tick } from 'svelte'
 import { live, net, silent, start } from './lib/cluster.svelte.ts'
 import { clock } from './lib/format.ts'
+import { manual } from './lib/manual.ts'
 import { announce, route } from './lib/route.svelte.ts'
 import { testnet } from './lib/testnet.svelte.ts'
 import { openTestWallet } from './lib/wallet.svelte.ts'
@@ -17,8 +18,6 @@ void import('./pages/more.ts').then(m => {
 const own = (pages: Record<string, Component>) => (Object.hasOwn(pages, route.page) ? pages[route.page] : undefined)
 /** It is undefined while the page's code is loading. */
 const Page = $derived(route.page === '' ? Borrow : more && (own(more.pages) ?? more.Nothing))
-
-const manual = 'https://github.com/coffer-network/coffer/blob/main/docs'
 
 void start()
 void openTestWallet()
@@ -39,7 +38,7 @@ $effect(() => {
 <div class="wide">
   <Header />
   <section class="under small" aria-label="Audit status">
-    <p>Coffer is unaudited. See <a href="#/committee">who holds the coins</a>.</p>
+    <p>Coffer is unaudited. See <a href="#/safety">who holds the coins</a>.</p>
   </section>
   {#if more && cluster.value}
     <more.Outages cluster={cluster.value} />
@@ -66,9 +65,9 @@ $effect(() => {
   {/key}
 </main>
 <section class="wide help small" aria-label="More information">
-  <a href="#/market">Markets</a>
-  <a href="{manual}/use/README.md" target="_blank" rel="noopener noreferrer">Help</a>
-  <a href="{manual}/glossary.md" target="_blank" rel="noopener noreferrer">Glossary</a>
+  <a href="#/status">Status</a>
+  <a href={manual('use/README.md')} target="_blank" rel="noopener noreferrer">Help</a>
+  <a href={manual('glossary.md')} target="_blank" rel="noopener noreferrer">Glossary</a>
 </section>
 {#if more}
   <more.Connect />

@@ -6,7 +6,20 @@ import { read } from 'coffer-sdk'
 import { escrowOffer } from 'coffer-sdk/escrow/offer.ts'
 import type { Page } from 'playwright-core'
 import type { Schemas } from '../src/lib/types.ts'
-import { assertAccessible, button, cluster, heading, origin, picture, test, visit } from './browser.ts'
+import {
+  assertAccessible,
+  assertMainAction,
+  button,
+  cluster,
+  heading,
+  moreAction,
+  origin,
+  picture,
+  rewrite,
+  test,
+  visit,
+  withoutWallet,
+} from './browser.ts'
 import { provideLiquidity } from './liquidity.ts'
 import { ethereumKey, wallets } from './wallets.ts'
 
@@ -30,20 +43,6 @@ const row = (page: Page, term: string) => page.locator(`dt:text-is("${term}") + 
 const chart = (page: Page) => page.getByRole('img', { name: /^Sampled prices of BTC/ })
 const words = async (page: Page) => (await page.locator('main').innerText()).split(/\s+/).filter(word => /[\p{L}\d]/u.test(word)).length
 
-/** Without the testnet's token, the page has no wallet. */
-async function withoutWallet(page: Page) {
-  await page.addInitScript(() => history.replaceState(null, '', location.hash.replace(/\?t=.*/, '')))
-}
-
-async function rewrite<T>(page: Page, url: string | RegExp, change: (answer: T) => unknown) {
-  await page.route(url, async route => {
-    const response = await route.fetch()
-    const json = await response.json()
-    change(json)
-    await route.fulfill({ response, json })
-  })
-}
-
 /** Opens a completed borrow form for a new user. */
 async function form(signed: boolean) {
   const visited = await visit('', {}, signed ? wallets.find(([name]) => name === 'MetaMask')?.[1] : withoutWallet)
@@ -63,14 +62,12 @@ async function assertInformed(page: Page, liquidationPrice: RegExp) {
   assert.match(await row(page, 'Liquidation price'), liquidationPrice)
   assert.match(await row(page, 'Cost'), /^[1-9][\d.]*\sUSDT monthly interest\s+[\d.]+%/)
   await page.getByText(/^(Deposits are|Bitcoin in escrow is) not insured/).waitFor()
-  await chart(page).waitFor()
 }
 
 async function assertConsentUnlocks(page: Page, commit: string) {
   await page.getByText('Accept the risk to continue.').waitFor()
   assert.ok(await button(page, commit).isDisabled())
   assert.ok(!(await consent(page).isChecked()))
-  assert.ok(await page.getByText('Would succeed').isHidden())
   await consent(page).check()
   await button(page, commit).click({ trial: true })
 }
@@ -88,6 +85,7 @@ for (const [kind, review, commit] of [
     await assertInformed(page, /^BTC below \$30,000\.0/)
     await button(page, commit).click({ trial: true })
     assert.equal(await consent(page).count(), 0)
+    await assertMainAction(page, new RegExp(`^${commit}$`))
     const onReview = await words(page)
     await done()
     assert.ok(onForm + onReview <= 250, `the form has ${onForm} words, and the review ${onReview}`)
@@ -132,14 +130,14 @@ test('borrowing more and withdrawing collateral show the whole debt, and need co
   await button(page, 'Send test coins').click()
   await heading(page, /^You owe 2,000/, 180_000)
 
-  await button(page, 'Borrow more').click()
+  await moreAction(page, 'Borrow more')
   await amount(page).fill('1000')
   await button(page, 'Review loan').click()
   await assertConsentUnlocks(page, 'Sign')
   await assertInformed(page, /^BTC below \$37,5\d\d/)
   await page.goBack()
 
-  await button(page, 'Withdraw collateral').click()
+  await moreAction(page, 'Withdraw collateral')
   await page.getByLabel('Amount to withdraw').fill('0.04')
   await page.getByLabel('Your address on Bitcoin').fill(returnAddress)
   await button(page, 'Review withdrawal').click()
@@ -205,7 +203,7 @@ test('the suggested loan is not risky with any collateral, or at a lower price',
   await rewrite<{ pools: Schemas['Pool'][] }>(page, /\/v1\/pools(\?|$)/, ({ pools }) =>
     Object.assign(pools.find(p => p.id === 'btc')?.price ?? {}, { low: '4200000000000' }),
   )
-  await heading(page, /^Borrow 10,000\sUSDT/)
+  await page.getByText('$10,000.00', { exact: true }).waitFor()
   for (const id of Object.keys(c.grammar.pools)) {
     await page.getByLabel('Collateral asset').selectOption(id)
     await assertSafe()
@@ -224,6 +222,7 @@ test('the chart draws the liquidation price, and admits a gap, an empty history 
   assert.equal((await chart(page).locator('.prices').getAttribute('d'))?.match(/M/g)?.length, 2)
   await amount(page).fill('16430') // The liquidation price of $41,075 is a quarter of the way from $37,100 to $53,000.
   assert.equal(await chart(page).locator('.level').getAttribute('d'), 'M0 75H100')
+  await page.locator('figure').getByText('Liquidation price $41,075.00').waitFor()
   await picture(page, 'price-chart')
   points = []
   await page.reload()
@@ -261,6 +260,6 @@ test('the first page loads the pages that save a loan, but not those that load o
   }
   await page.getByRole('link', { name: 'who holds the coins' }).click()
   await heading(page, /did not load/)
-  assert.match(page.url(), /#\/committee$/)
+  assert.match(page.url(), /#\/safety$/)
   await done()
 })

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { type Ask, accountOf, type Coffer, prepare, read, submit, watch } from 'coffer-sdk'
 import type { Page, Route } from 'playwright-core'
-import { button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import { assertMainAction, button, cluster, command, heading, origin, picture, repayWithTestCoins, test, visit } from './browser.ts'
 import { ethereumKey, personalSign, wallets } from './wallets.ts'
 // The journey runs first, and supplies the USDT that the next test borrows.
 import './journey.ts'
@@ -21,11 +21,11 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await get.fill('10,000.50')
   await collateral.clear()
   await collateral.pressSequentially('1,000.5')
-  await heading(page, /^Borrow 10,000\.50\sUSDT on Ethereum against 1,000\.5\sBTC/)
+  for (const value of ['$10,000.50', '$50,025,000.00']) await page.getByText(value, { exact: true }).waitFor()
   await collateral.fill('0.5')
   await picture(page, 'borrow')
   await get.fill('19000')
-  await page.getByText(/exceeds the maximum by 250\sUSDT/).waitFor()
+  await page.getByText(/allows at most 18,750\sUSDT/).waitFor()
   await button(page, /^Use 18,750$/).press('Enter')
   assert.equal(await get.inputValue(), '18750')
   await get.fill('15000')
@@ -36,7 +36,7 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await page.getByLabel('I accept the risk of liquidation').press('Space')
   await press(page, 'Sign')
   await heading(page, /^Send 0\.5 BTC on Bitcoin to borrow 15,000 USDT/)
-  await page.getByText('Details and warnings').press('Enter')
+  await page.getByText('More terms').press('Enter')
   await page.getByText('$25,000.00', { exact: true }).waitFor() // what the collateral will be worth
   await reach(page, 'Send test coins')
   await page.waitForTimeout(6000)
@@ -44,8 +44,9 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await page.keyboard.press('Enter')
   await heading(page, /^You owe 15,000(\.\d+)? USDT/, 240_000)
   // This loan has no automatic return, so its owner signs again.
-  await button(page, 'Send test coins').click()
+  await repayWithTestCoins(page)
   await heading(page, /^Repaid\. You can withdraw your 0\.5/)
+  await assertMainAction(page, /^Withdraw BTC$/)
   await button(page, 'Withdraw BTC').click()
   await heading(page, /^Review and sign: withdraw your BTC/)
   assert.match(await page.locator('pre.text').innerText(), /\nAction: Withdraw\nAmount: max BTC\n/)
@@ -93,11 +94,11 @@ async function deposit(page: Page, coin: string) {
 
 /** Borrows or withdraws from the connected account, and waits for the payout's page. */
 async function payOut(page: Page, what: 'Borrow' | 'Withdraw', coin: string, much: string): Promise<string> {
-  await page.goto(`${origin}/#/account`)
-  const [symbol = '', chain] = coin.split(' on ')
-  const opens =
-    what === 'Borrow' ? button(page, coin) : page.getByRole('row', { name: `${symbol} on ${chain}` }).getByRole('button', { name: what })
-  await opens.click({ timeout: 60_000 })
+  await page.goto(`${origin}/#/${what === 'Borrow' ? 'supply-loan' : 'account'}`)
+  if (what === 'Borrow') await page.getByLabel('Asset to borrow').selectOption({ label: coin }, { timeout: 60_000 })
+  else await page.getByRole('row', { name: coin }).getByRole('button', { name: what }).click({ timeout: 60_000 })
+  // A deposit of bitcoin counts as collateral only once it is final.
+  await page.getByText(/^Available: (?!0$)/).waitFor({ timeout: 60_000 })
   await page.getByLabel(`Amount to ${what.toLowerCase()}`).fill(much)
   await button(page, what === 'Borrow' ? 'Review loan' : 'Review withdrawal').click()
   await button(page, 'Sign').click({ timeout: 20_000 })
@@ -140,10 +141,10 @@ const everyCoin = (async () => {
   await button(borrower.page, 'Send test coins').click()
   const paid: [page: Page, at: string, said: RegExp][] = []
   const further = [
-    ['USDT on Ethereum', 'Borrow USDT', '2000'], // The lender of the previous test earns interest on this loan.
-    ['SOL on Solana', 'Borrow SOL', '5'],
-    ['USDC on Solana', 'Borrow USDC', '500'],
-    ['ICP on the Internet Computer', 'Borrow ICP', '100'],
+    ['USDT on Ethereum', 'USDT', '2000'], // The lender of the previous test earns interest on this loan.
+    ['SOL on Solana', 'SOL', '5'],
+    ['USDC on Solana', 'USDC', '500'],
+    ['ICP on the Internet Computer', 'ICP', '100'],
   ] as const
   for (const [coin, name, much] of further) {
     const said = new RegExp(`${coin}: Paid`)
@@ -161,7 +162,7 @@ everyCoin.catch(() => undefined) // Its test reports the error.
 test('every listed coin is deposited, all at once, and those of all chains are borrowed and withdrawn', () => everyCoin)
 
 test('an operator sees within two seconds that a node is gone, and the next payout is still paid', async () => {
-  const { page, done } = await visit('#/committee')
+  const { page, done } = await visit('#/status')
   await heading(page, /^All 4 nodes are online\. Payouts are running\.$/)
   await page.getByText(/^1 node\s*can go offline/).waitFor()
   await page.getByLabel('Node', { exact: true }).selectOption('node-4')
@@ -262,7 +263,7 @@ test('where the node of a stream dies, another goes on, and no event is lost or 
   }
   const first = (await ask(c, { action: 'Open account', signer })).logIndex ?? 0
   const { page, done } = await visit(`#/account/${id}`)
-  const speaks = async () => /node-\d/.exec(await page.locator('.live').innerText())?.[0]
+  const speaks = async () => /node-\d/.exec((await page.locator('.live').getAttribute('title')) ?? '')?.[0]
   while (!(await speaks())) await page.waitForTimeout(200)
   const node = (await speaks()) ?? ''
   const names = await Promise.all(c.nodes.map(async url => (await read({ ...c, nodes: [url] }, '/v1/status')).name))
@@ -345,8 +346,8 @@ for (const [what, path, lie, at, said] of lies)
     await done()
   })
 
-test('the banner and the Committee page say when failing sessions delay payouts', async () => {
-  const { page, done } = await visit('#/committee')
+test('the banner and the status page say when failing sessions delay payouts', async () => {
+  const { page, done } = await visit('#/status')
   const signingDelayedSince = new Date().toISOString()
   await page.route(/\/v1\/(status|cluster)\b/, async route => {
     const response = await route.fetch()
@@ -362,8 +363,8 @@ test('the banner and the Committee page say when failing sessions delay payouts'
   await done()
 })
 
-test('the banner and the Committee page name the members that cannot sign', async () => {
-  const { page, done } = await visit('#/committee')
+test('the banner and the status page name the members that cannot sign', async () => {
+  const { page, done } = await visit('#/status')
   await page.route(/\/v1\/(status|cluster)\b/, async route => {
     const response = await route.fetch()
     const body = await response.json()
@@ -394,7 +395,8 @@ const refuse = (route: Route, code: string, more: object = {}) =>
 
 test('the payout list asks for an address while its field holds only a space', async () => {
   const { page, done } = await visit('#/account')
-  await page.getByLabel('Add an address to the payout list').fill(' ', { timeout: 30_000 })
+  await page.getByText('Linked wallets and payout list').click()
+  await page.getByLabel('Add an address to the payout list').fill(' ')
   await page.getByText('Enter an address to add it.').waitFor()
   await done()
 })
@@ -402,6 +404,7 @@ test('the payout list asks for an address while its field holds only a space', a
 test('a text that a node does not read as it was written is not signed', async () => {
   const { page, done } = await visit('#/account')
   await page.route('**/v1/requests/preview', route => refuse(route, 'MALFORMED'))
+  await page.getByText('Linked wallets and payout list').click()
   await button(page, 'Turn payout list on').click({ timeout: 30_000 })
   await page.getByRole('alert').waitFor()
   assert.ok(await button(page, 'Sign').isDisabled())
@@ -422,7 +425,7 @@ test('a withdrawal that a node falsely rejects is not made again, even after a r
     await refuse(route, 'HEALTH_FACTOR', { logIndex: 7 })
   })
   await review()
-  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await button(page, 'Sign').click({ trial: true })
   await page.route('**/proof', route => refuse(route, 'UNKNOWN_PROOF'))
   await button(page, 'Sign').click()
   await page.getByRole('alert').waitFor({ timeout: 30_000 })
@@ -449,7 +452,7 @@ test('a withdrawal is not made again if the user goes back while its response is
     void page.route('**/v1/requests?*', async route => resolve((await (await route.fetch()).json()).outflow))
   })
   await review()
-  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await button(page, 'Sign').click({ trial: true })
   await button(page, 'Sign').click()
   const expected = `#/payout/${await payout}`
   await page.evaluate(() => location.assign('#/account'))
@@ -468,7 +471,7 @@ test('a future nonce from a node is reached with a Cancel, and the withdrawal is
     await route.fulfill({ response, json: { ...json, nextNonce: json.nextNonce + 1 } })
   })
   await button(page, 'Review withdrawal').click()
-  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await button(page, 'Sign').click({ trial: true })
   await page.unrouteAll({ behavior: 'ignoreErrors' })
   await page.route('**/v1/requests?*', route => refuse(route, 'HEALTH_FACTOR'), { times: 1 })
   await button(page, 'Sign').click()
@@ -493,7 +496,7 @@ test('every page can be used with little sight, by ear, and on a small phone', a
   for (const colorScheme of ['light', 'dark'] as const) {
     const { page, done } = await visit('', { colorScheme, viewport: { width: 320, height: 640 } })
     await page.evaluate(axe)
-    for (const at of ['', 'earn', 'account', 'committee', 'risk', 'payout/1', 'nothing', 'sign']) {
+    for (const at of ['', 'earn', 'account', 'market', 'safety', 'status', 'supply-loan', 'payout/1', 'nothing', 'sign']) {
       await page.goto(`${origin}/#/${at}`)
       await page.waitForFunction(() => document.querySelector('h1') && !document.querySelector('main [aria-busy]'))
       const found = await page.evaluate(async () => {
@@ -516,13 +519,14 @@ for (const [name, inject] of wallets)
     await connect(page, name)
     await deposit(page, 'ETH on Ethereum')
     await heading(page, /^Supply assets/)
-    await page.getByText('Your account is open.').waitFor({ timeout: 30_000 })
+    await page.locator('[data-address]').waitFor({ timeout: 30_000 })
     await done()
   })
 
 test('a second wallet is linked to an account, by the signatures of both', async () => {
   const inject = wallets.find(([name]) => name === 'MetaMask')?.[1]
   const { page, done } = await visit('#/account', {}, inject)
+  await page.getByText('Linked wallets and payout list').click()
   await button(page, 'Link another wallet').click({ timeout: 30_000 })
   await button(page, 'MetaMask').click()
   await button(page, 'Sign').click({ timeout: 20_000 })

@@ -109,3 +109,61 @@ export async function assertAccessible(page: Page) {
   })
   assert.deepEqual(found, [])
 }
+
+export const phoneScreen = { width: 390, height: 844 }
+
+/** The emphasized buttons and links that are whole on the screen. */
+export const mainActions = (page: Page) =>
+  page
+    .locator('main .main')
+    .evaluateAll(all =>
+      all
+        .filter(e => e.checkVisibility() && e.getBoundingClientRect().top >= 0 && e.getBoundingClientRect().bottom <= innerHeight)
+        .map(e => e.textContent.replace(/\s+/g, ' ').trim()),
+    )
+
+/** Requires one main action with this name on a phone's first screen, on a page that is accessible and no wider than the phone. */
+export async function assertMainAction(page: Page, name: RegExp) {
+  const before = page.viewportSize() ?? phoneScreen
+  await page.setViewportSize(phoneScreen)
+  let found: string[] = []
+  for (const end = Date.now() + 30_000; Date.now() < end; await page.waitForTimeout(200)) {
+    await page.evaluate(() => scrollTo(0, 0))
+    found = (await page.locator('main [aria-busy]').count()) > 0 ? [] : await mainActions(page)
+    if (found.length === 1 && name.test(found.join())) break
+  }
+  assert.equal(found.length, 1, `the first screen has the main actions [${found}], and should have ${name}`)
+  assert.match(found.join(), name)
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page is wider than the screen')
+  await assertAccessible(page)
+  await page.setViewportSize(before)
+}
+
+/** Removes the testnet's token from the link, so that the page has no wallet and behaves as on a real cluster. */
+export async function withoutWallet(page: Page) {
+  await page.addInitScript(() => history.replaceState(null, '', location.hash.replace(/\?t=.*/, '')))
+}
+
+/** Changes what every node answers at a URL. */
+export async function rewrite<T>(page: Page, url: string | RegExp, change: (answer: T) => unknown) {
+  await page.route(url, async route => {
+    const response = await route.fetch()
+    const json = await response.json()
+    if (response.ok()) change(json)
+    await route.fulfill({ response, json })
+  })
+}
+
+/** Opens one of the forms under "More actions" on a loan's page. */
+export async function moreAction(page: Page, name: string) {
+  const more = page.locator('details', { hasText: 'More actions' })
+  if ((await more.getAttribute('open')) === null) await more.locator('summary').click()
+  await button(page, name).click()
+}
+
+/** Repays a loan in full from the faucet. A loan in danger suggests a part of the debt first. */
+export async function repayWithTestCoins(page: Page) {
+  await page.getByRole('button', { name: /^Repay(\s\d|$)/ }).click()
+  await page.getByLabel('In full').check()
+  await button(page, 'Send test coins').click()
+}

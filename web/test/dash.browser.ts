@@ -94,11 +94,10 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
     await page.getByLabel('Amount to borrow', { exact: true }).first().fill('1000')
     await page.getByText(/^at least/).waitFor() // It is no longer an estimate.
     await button(page, 'Review loan').click()
-    await page.getByText('Would succeed').waitFor()
     await button(page, 'Sign').click()
     await page.waitForURL(/#\/loan\//)
     await page.getByRole('link', { name: 'Account', exact: true }).click()
-    await section(page, 'Simple loans').getByRole('link', { name: 'Send collateral' }).waitFor()
+    await section(page, 'Loans').getByRole('link', { name: 'Send collateral' }).waitFor()
     await done()
 
     const seconds = (Date.now() - began) / 1000
@@ -128,12 +127,12 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
     await faucet(c, loan, 'usdt.eth', 'repay', '500')
     const { page, done } = await visit('#/account', {}, page => connectAs(page, wallet, c))
     page.setDefaultTimeout(timeout)
-    await section(page, 'Simple loans')
+    await section(page, 'Loans')
       .getByText(/Waiting for 0\.5\sBTC/)
       .waitFor()
     const waiting = section(page, 'To withdraw or claim')
     await waiting.getByText(/^Overpayment: (4\d\d|500)(\.\d+)?\sUSDT$/).waitFor()
-    await heading(page, /^You have \$(4\d\d|500)\.\d\d supplied and no debt/)
+    await heading(page, /^You have 1 loan\.$/)
     await picture(page, 'account')
     await waiting.getByRole('button', { name: 'Withdraw USDT' }).click()
     await waiting.getByLabel('Amount to withdraw').waitFor()
@@ -159,7 +158,7 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
     await stranger.page.getByRole('searchbox').fill(wallet.address)
     await stranger.page.keyboard.press('Enter')
     connect()
-    await heading(stranger.page, /^This wallet has \$(4\d\d|500)\.\d\d supplied/)
+    await heading(stranger.page, /^This wallet has 1 loan\.$/)
     await stranger.done()
   })
 
@@ -176,7 +175,7 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
 
     const { page, done } = await visit('#/account', {}, page => connectAs(page, second, c))
     await heading(page, /^You have \$(2\d\d|300)\.\d\d supplied/)
-    await section(page, 'Positions').getByText(id).waitFor()
+    await section(page, 'Supply').getByText(id).waitFor()
     await button(page, 'Withdraw').waitFor()
     await page.getByRole('link', { name: 'Earn', exact: true }).click()
     await heading(page, /^Your (2\d\d|300)(\.\d+)? USDT is earning/)

@@ -33,21 +33,10 @@ test('collateral that backs a debt or a waiting loan is not offered for withdraw
   assert.deepEqual(offered(holding({ ...terms, phase: 'WAITING' }, { supplied: '0.2' }, {})), [])
 })
 
-test('totals add up over accounts, and show the lowest health factor', () => {
-  const all = ['10.00', '9.50'].map(shown => {
-    const h = holding(terms, { suppliedValue: '0.1' }, { owed: '1', owedValue: '0.25' })
-    h.account.health.healthFactorShown = shown
-    return h
-  })
-  assert.deepEqual(totals(all, pools), {
-    supplied: '0.2',
-    owed: '0.5',
-    net: '0.3',
-    negative: true,
-    indebted: true,
-    health: '9.50',
-    uncertain: true,
-  })
+test('the totals of an escrow loan include its bitcoin', () => {
+  const { account } = holding(undefined, {}, { owed: '1', owedValue: '0.25' })
+  const escrowed = { ...account, escrow: { balance: '0.5' } } as Holding['account']
+  assert.deepEqual(totals(escrowed, [{ id: 'btc', price: { low: '50000' } }] as Pool[]), { supplied: '25000', owed: '0.25' })
 })
 
 test('each unfinished transfer is listed once', () => {

@@ -13,7 +13,19 @@ import { makeReceipt, prepareUnsignedLoan, receiptLink } from 'coffer-sdk/unsign
 import type { Page } from 'playwright-core'
 import { principalAt } from '../../sdk/test/icp-provider.ts'
 import { percent } from '../src/lib/format.ts'
-import { assertAccessible, button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import {
+  assertAccessible,
+  assertMainAction,
+  button,
+  cluster,
+  command,
+  heading,
+  origin,
+  picture,
+  repayWithTestCoins,
+  test,
+  visit,
+} from './browser.ts'
 import { ethereumKey, personalSign } from './wallets.ts'
 
 const pool = 'usdc.icp'
@@ -21,7 +33,6 @@ const refundTo = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
 const terms = { collateralPool: 'btc', pool, to: principalAt('borrower', 'https://wallet.example'), refundTo }
 const borrower = ethereumKey()
 const signer = borrower.address
-const phone = { width: 390, height: 844 }
 
 let c: Coffer
 /** The loans that are open when the prices fall, by what a liquidator then does to them. */
@@ -91,19 +102,17 @@ async function table(page: Page, name: string, row: string) {
   return Object.fromEntries(figures)
 }
 
-/** Checks a page on a desktop and a phone. A loan with debt has its health on the first screen, above every other section. */
-async function inspect(page: Page, name: string, indebted = false) {
+const [repay, newLoan, returnStep] = [/^Repay$/, /^Take a new loan$/, /^(Track the return|Take a new loan)$/]
+
+/** Checks a page on a desktop and a phone. A loan with debt has its health above its main action. */
+async function inspect(page: Page, name: string, action?: RegExp) {
   assert.doesNotMatch(`${await page.title()} ${await text(page)}`, /repaid|free text/i)
   await picture(page, `endings-${name}`, true)
-  for (const size of [phone, { width: 1280, height: 900 }]) {
-    await page.setViewportSize(size)
-    await page.evaluate(() => scrollTo(0, 0))
-    await assertAccessible(page)
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page is wider than the screen')
-    if (!indebted) continue
-    const [health, next] = await Promise.all([page.locator('.health b').boundingBox(), page.locator('main h2').first().boundingBox()])
-    assert.ok(health && next && health.y + health.height < Math.min(size.height, next.y), `the health factor is at ${health?.y} px`)
-  }
+  await assertAccessible(page)
+  if (action) await assertMainAction(page, action)
+  if (action !== repay) return
+  const [health, next] = await Promise.all([page.locator('.health b').boundingBox(), button(page, 'Repay').boundingBox()])
+  assert.ok(health && next && health.y < next.y, `the health factor is at ${health?.y} px`)
 }
 
 before(async () => {
@@ -131,7 +140,7 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
   const { address, taproot } = await depositAddress(c, { account: opened.account, asset: 'btc', purpose: 'supply' })
   assert.equal(await page.locator('[data-address]').getAttribute('data-address'), taproot)
   assert.equal(await term(page, 'Borrow APY'), `${percent(preview.poolAfter?.borrowApy ?? '', 'up')} variable`)
-  await inspect(page, 'deposit')
+  await inspect(page, 'deposit', /^Send test coins$/)
   const shown = (await text(page)).replace(await text(page, '[data-address]'), 'address')
   assert.ok(shown.split(' ').length < 130, shown)
   assert.match(shown, /not insured.*Send only BTC.*Lightning/i)
@@ -150,10 +159,9 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
   await command('faucet', { asset: 'BTC', address, amount: '0.2' })
   await heading(page, /^You owe/)
   assert.deepEqual(await depths.evaluate(seen => [...seen]), ['6'])
-  await page.locator('[data-address]').waitFor()
-  assert.doesNotMatch(await text(page), /Account ID|Progress/)
-  await inspect(page, 'active', true)
-  await button(page, 'Send test coins').click()
+  await inspect(page, 'active', repay)
+  assert.doesNotMatch(await text(page), /confirmations|Rounding/)
+  await repayWithTestCoins(page)
   await heading(page, /^Repaid\. Your BTC/)
   await done()
 })
@@ -165,6 +173,10 @@ test('a refunded payout is not called a repayment', async () => {
   try {
     id = await fundedLoan('0.1', '1000')
     await until('the loan is granted', async () => (await account(c, id)).loan?.outflow)
+    const queued = await visit(`#/loan/${id}`)
+    await heading(queued.page, /is being paid out/)
+    await inspect(queued.page, 'queued', /^Warn me/)
+    await queued.done()
     await execute({ action: 'Cancel outflow', signer, account: id, outflow: (await account(c, id)).loan?.outflow ?? 0 })
   } finally {
     await coffer('resume', '--dir', 'node-1')
@@ -172,7 +184,7 @@ test('a refunded payout is not called a repayment', async () => {
   const { page, done } = await visit(`#/loan/${id}`)
   await heading(page, /^The loan could not be paid out\. Your (remaining )?BTC has been returned/)
   await table(page, 'Debt in ckUSDC', 'Refunded payout')
-  await inspect(page, 'refunded')
+  await inspect(page, 'refunded', newLoan)
   await done()
 })
 
@@ -184,7 +196,7 @@ test('a loan that is repaid but for a remainder returns its collateral', async (
   await command('faucet', { asset: c.assets[pool]?.symbol, address, amount: '995' })
   await heading(page, /^Closed by a sale of collateral\. Your remaining BTC has been returned/)
   assert.match(await term(page, 'Debt cleared'), /^5\.\d+ ckUSDC/)
-  await inspect(page, 'remainder')
+  await inspect(page, 'remainder', newLoan)
   await done()
 })
 
@@ -198,9 +210,9 @@ test('a partial liquidation is in the headline, with its price and penalty', asy
   const collateral = await table(page, 'Collateral in BTC', 'Liquidated')
   assert.deepEqual([collateral.Sent, collateral['Left in the loan']], [20_000_000, Number(toUnits(await supplied(loans.partial), 8))])
   assert.ok(Number((await table(page, 'Debt in ckUSDC', 'Cleared by liquidation'))['Interest so far']) > 0)
-  await inspect(page, 'partial', true)
+  await inspect(page, 'partial', /^Add 0\.0\d+ BTC/)
 
-  await button(page, 'Send test coins').click()
+  await repayWithTestCoins(page)
   await heading(page, /^Closed after a liquidation\. Your remaining BTC/)
   await done()
 })
@@ -212,12 +224,12 @@ test('a fully liquidated loan is called repaid nowhere, even by a node without s
   assert.match(await term(page, 'Collateral taken'), /^0\.017(5|4999)\d* BTC$/)
   const collateral = await table(page, 'Collateral in BTC', 'Returned or withdrawn')
   assert.deepEqual([collateral.Sent, collateral['Left in the loan']], [2_000_000, 0])
-  await inspect(page, 'full')
+  await inspect(page, 'full', returnStep)
 
   await page.route(/\/summary(\?|$)/, route => route.continue({ url: route.request().url().replace('/summary', '/no-such-route') }))
   await page.reload()
   await heading(page, /^Closed after a liquidation\./)
-  await inspect(page, 'no-summary')
+  await inspect(page, 'no-summary', returnStep)
 
   await page.goto(`${origin}/#/account/${(await account(c, loans.full)).controllers[0]}`)
   await page.getByLabel('Show the history of').selectOption(loans.full)
@@ -234,7 +246,7 @@ test('a write-off is shown beside the liquidation that took all collateral', asy
   assert.match(await term(page, 'Debt written off'), /^1[12]\d\.\d\d ckUSDC$/) // $400 less $301.50 without the penalty
   assert.equal((await table(page, 'Collateral in ICP', 'Liquidated'))['Left in the loan'], 0)
   assert.equal((await table(page, 'Debt in ckUSDC', 'Written off'))['Owed now'], 0)
-  await inspect(page, 'written-off')
+  await inspect(page, 'written-off', newLoan)
   await done()
 })
 
@@ -249,29 +261,32 @@ test('an expired loan asks for nothing, and accounts for late collateral', async
   await heading(page, /^This loan has expired\. Your BTC (is being|has been) returned/)
   assert.equal(await page.locator('[data-address], .health').count(), 0)
   assert.equal((await table(page, 'Collateral in BTC', 'Returned or withdrawn')).Sent, 10_000_000)
-  await inspect(page, 'expired')
+  await inspect(page, 'expired', returnStep)
   await done()
 })
 
 test('the page says which halt affects a loan, and what the borrower can still do', async () => {
   const waiting = (await openLoan('0.1', '1000')).command.account
   const { page, done } = await visit(`#/loan/${loans.healthy}`)
-  await page.locator('[data-address]').waitFor()
+  await button(page, 'Repay').waitFor()
   assert.doesNotMatch(await text(page), /halt/)
   await halt('btc')
   await page.getByText('Payouts of BTC are halted').waitFor()
-  assert.match(await text(page, section('A halt affects this loan')), /cannot get collateral back.*can still repay or add collateral\.$/)
-  await inspect(page, 'halt-asset', true)
+  assert.match(
+    await text(page, section('A halt affects this loan')),
+    /cannot get collateral back.*can still repay or add collateral\. See the reason$/,
+  )
+  await inspect(page, 'halt-asset', repay)
 
   await halt()
   await page.getByText('Transfers of ckUSDC count only after the halt').waitFor()
-  await inspect(page, 'halt-cluster', true)
+  await inspect(page, 'halt-cluster', repay)
   await deposit(loans.healthy, '0.1')
   await heading(page, /against 0\.2\sBTC/)
 
   await page.goto(`${origin}/#/loan/${waiting}`)
   await page.getByText('Wait for the halt to end before you send collateral').waitFor()
   await page.getByText('You cannot withdraw it until the halt ends').waitFor()
-  await inspect(page, 'halt-deposit')
+  await inspect(page, 'halt-deposit', /^See the reason$/)
   await done()
 })

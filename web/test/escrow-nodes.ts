@@ -141,7 +141,7 @@ test('a private key that is pasted as the public key is not stored', async () =>
   assert.deepEqual(leaks, { sent: false, stored: false })
 })
 
-/** Completes the form, except for the guardians' keys. */
+/** Completes the form. */
 async function formWith(prepare: (page: Page) => Promise<void>) {
   const { c } = await opening
   const form = await visit('#/escrow', {}, prepare)
@@ -166,27 +166,18 @@ test('nothing can be signed if the nodes replace a pinned guardian', async () =>
   await done()
 })
 
-test('without a pin, the form names the guardians and needs their keys before the signature', async () => {
-  const { guardians } = (await opening).loan.terms
-  const contacts = guardians.map((guardian, i) => ({
-    guardian,
-    name: `Guardian ${i + 1}`,
-    website: `https://guardian-${i + 1}.example.org`,
-  }))
-  const { page, done } = await formWith(async page => {
-    await replace(page, /start\.json/, { pin: undefined })
-    await replace(page, /\/v1\/members/, { contacts })
-  })
-  await page.getByRole('link', { name: 'guardian-3.example.org' }).waitFor()
-  await page.getByText('Enter the guardians’ public keys.').waitFor()
-  assert.doesNotMatch(await page.content(), new RegExp(guardians.join('|')))
-  await page.getByLabel(/Public keys of the/).fill(guardians.slice(1).join())
-  await page.getByText('The node’s guardians differ from those that you entered.').waitFor()
-  assert.ok(await button(page, 'Review escrow loan').isDisabled())
+test('without pinned guardians, one line replaces the offer, and an existing loan still works', async () => {
+  const o = await opening
+  const { page, done } = await visitWith(o, o.done, '', {})
+  await replace(page, /start\.json/, { pin: undefined })
+  await page.reload()
+  await page.locator('[data-address]').waitFor()
+  for (const at of ['', 'escrow']) {
+    await page.goto(`${origin}/#/${at}`)
+    await page.getByRole('link', { name: 'run this app yourself with its guardians pinned' }).waitFor()
+    assert.equal(await page.getByRole('radio', { name: 'Escrow loan' }).or(page.locator('#guardians, #height')).count(), 0)
+  }
   await picture(page, 'escrow-unpinned', true)
-  await page.getByLabel(/Public keys of the/).fill(guardians.join())
-  await button(page, 'Review escrow loan').click()
-  await button(page, 'Sign').waitFor()
   await done()
 })
 

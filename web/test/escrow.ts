@@ -13,7 +13,18 @@ import { escrowOffer, keySigner, prepareEscrowLiquidation, readEscrow, verifyEsc
 import { depositAddress } from 'coffer-sdk/keys'
 import type { Page } from 'playwright-core'
 import { signPsbt } from '../../sdk/test/psbt-wallet.ts'
-import { assertAccessible, button, cluster, command, heading, origin, picture, visit } from './browser.ts'
+import {
+  assertAccessible,
+  assertMainAction,
+  button,
+  cluster,
+  command,
+  heading,
+  origin,
+  picture,
+  repayWithTestCoins,
+  visit,
+} from './browser.ts'
 import { ethereumKey, personalSign } from './wallets.ts'
 
 const secret = secp256k1.utils.randomSecretKey()
@@ -122,10 +133,11 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   const address = await page.locator('[data-address]').getAttribute('data-address')
   assert.match(kit, new RegExp(`Escrow address: +${address}\n`))
   assert.match(kit, new RegExp(`Your wallet: +UniSat, address ${walletAddress}\n`))
+  await assertMainAction(page, /^Send test coins$/)
   await picture(page, 'escrow-address')
   await button(page, 'Send test coins').click()
   await heading(page, /^You owe 12,00\d(\.\d+)?\sUSDT against 0\.5\sBTC in escrow/, 240_000)
-  await page.locator('[data-address^="0x"]').waitFor()
+  await assertMainAction(page, /^Repay$/)
   await page.getByText('Total at the due date').waitFor()
   await picture(page, 'escrow-active', true)
   await assertAccessible(page)
@@ -167,10 +179,10 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await other.page.locator(`a.button[href="${path}"]`).waitFor()
   await picture(other.page, 'escrow-dashboard', true)
   await other.page.goto(`${origin}/#/risk`)
-  await other.page.getByRole('heading', { name: 'What lenders risk through escrow loans' }).waitFor()
+  await other.page.getByText('What lenders risk through escrow loans').waitFor()
   await other.done()
 
-  await button(page, 'Send test coins').click()
+  await repayWithTestCoins(page)
   await heading(page, /^Repaid\. Release your 0\.5\sBTC/, 240_000)
   await button(page, 'Release with UniSat').waitFor()
   await picture(page, 'escrow-release', true)
@@ -203,7 +215,8 @@ test('the page shows what a liquidation took and returned', { timeout: 600_000 }
   await heading(page, /^You owe 2,90\d/, 240_000)
 
   await command('price', { asset: 'BTC', price: '40500' })
-  await page.getByText('This loan is at risk of liquidation now.').waitFor({ timeout: 240_000 })
+  await page.getByText('This loan can be liquidated now.').waitFor({ timeout: 240_000 })
+  await assertMainAction(page, /^Repay 1\d{3} USDT/)
   const liquidate = () => prepareEscrowLiquidation(c, { signer, borrower: signed.account, payTo: walletAddress })
   let liquidation = await liquidate()
   for (let tries = 0; tries < 200 && liquidation.preview.code !== 'OK'; tries++) liquidation = await setTimeout(1000).then(liquidate)

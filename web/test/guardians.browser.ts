@@ -16,17 +16,18 @@ const visitWith = (hash: string, path: RegExp, fields: object) =>
     })
   })
 
-test('the risk page shows that too few guardians are watching', { timeout }, async () => {
+test('the Safety page shows that too few guardians are watching', { timeout }, async () => {
   const seen = new Date().toISOString()
   const bondWatch = { watching: false, quorum: 2, guardians: [{ key: guardians[0], seen, snapshot: seen }, { key: guardians[1] }] }
   const { page, done } = await visitWith('#/risk', /\/v1\/bonds/, { ...covered, insured: false, bondWatch })
   await page.getByText('not insured, because too few guardians are watching').waitFor()
+  await page.getByText('Bonds and guardians').click()
   for (const name of [/^aaaa.*ledger checked up to/, /^bbbb.*never/, /^node-1.*under former guardians/])
     await page.getByRole('row', { name }).waitFor()
   await done()
 })
 
-test('the risk page says that an older cluster does not know whether guardians are watching', { timeout }, async () => {
+test('the Safety page says that an older cluster does not know whether guardians are watching', { timeout }, async () => {
   const { page, done } = await visitWith('#/risk', /\/v1\/bonds/, { ...covered, insured: true, bondWatch: undefined })
   await page.getByText('Whether the guardians are watching is unknown').waitFor()
   await done()

@@ -1,14 +1,14 @@
-/** The committee page shows who holds the coins. */
+/** The Safety page shows who holds the coins. */
 import assert from 'node:assert/strict'
 import { read } from 'coffer-sdk'
 import type { Page } from 'playwright-core'
-import { assertAccessible, cluster, picture, test, visit } from './browser.ts'
+import type { Schemas } from '../src/lib/types.ts'
+import { assertAccessible, cluster, heading, origin, picture, rewrite, test, visit } from './browser.ts'
 
-test('the committee page leads with the reserves, and derives every vault that the ledger has', async () => {
+test('the Safety page leads with the reserves, and derives every vault that the ledger has', async () => {
   const { chains } = await read(await cluster(), '/v1/chains')
-  const { page, done } = await visit('#/committee')
-  await page.getByText('Coffer has not been audited.').first().waitFor()
-  await page.getByRole('row', { name: /^USDT on Ethereum .* = .* covered$/ }).waitFor()
+  const { page, done } = await visit('#/safety')
+  await page.getByRole('row', { name: /^USDT on Ethereum [\d,.]+ [\d,.]+ covered \d\d:\d\d$/ }).waitFor()
   assert.deepEqual((await page.locator('h2').allInnerTexts()).slice(0, 2), ['Reserves', 'Operators'])
   await page.getByText('Vault addresses').click()
   await page.getByText(/^Your browser derived/).waitFor()
@@ -33,7 +33,7 @@ test('contacts are a node’s claim, a false vault is hidden, and a sweep is no 
     { member: 'node-2', name: stranger },
   ]
   const outflow = { asset: 'eth', chain: 'eth', symbol: 'ETH', decimals: 18, gross: '1', created: new Date().toISOString() }
-  const { page, done } = await visit('#/committee', {}, async page => {
+  const { page, done } = await visit('#/safety', {}, async page => {
     await replace(page, /\/v1\/members/, { contacts })
     await replace(page, /\/v1\/chains/, { chains: [{ name: 'eth', vaults: [{ role: 'hot', address: stranger }] }] })
     await replace(page, /\/v1\/outflows/, {
@@ -43,11 +43,33 @@ test('contacts are a node’s claim, a false vault is hidden, and a sweep is no 
   })
   assert.equal(await page.getByRole('link', { name: 'example.org', exact: true }).getAttribute('href'), 'https://example.org/coffer')
   await page.getByText(/The node at 127.* lists these contacts/).waitFor()
-  await page.getByRole('link', { name: 'Internal transfer 1' }).waitFor()
-  await page.getByRole('link', { name: 'Payout 2' }).waitFor()
   await picture(page, 'holders-contacts', true)
   await page.getByText('Vault addresses').click()
   await page.locator('dt:text-is("On Ethereum") + dd', { hasText: 'does not match the pinned keys' }).waitFor()
   assert.doesNotMatch(await page.content(), new RegExp(stranger))
+  await page.getByRole('link', { name: 'status page' }).click()
+  await page.getByRole('link', { name: 'Internal transfer 1' }).waitFor()
+  await page.getByRole('link', { name: 'Payout 2' }).waitFor()
+  await done()
+})
+
+test('reserves are those of one count, whatever the pool has received since', async () => {
+  const counted = '2020-03-04T12:00:00Z'
+  const { page, done } = await visit('#/safety', { timezoneId: 'UTC' }, async page => {
+    const count = { counted, height: 1, books: '100000000', leaving: '0', amount: '90000000', missing: '10000000' }
+    await rewrite<Schemas['Status']>(page, /\/v1\/status/, s => Object.assign(s.custody.find(x => x.asset === 'btc') ?? {}, count))
+  })
+  await heading(page, /^Some reserves are missing/)
+  await page.getByRole('row', { name: 'BTC on Bitcoin 1 0.9 0.1 missing 4 Mar 2020, 12:00', exact: true }).waitFor()
+  await assertAccessible(page)
+  await done()
+})
+
+test('the links of earlier releases lead to the pages that replace them', async () => {
+  const { page, done } = await visit('#/committee')
+  await heading(page, /nodes are online/)
+  await page.goto(`${origin}/#/risk`)
+  await page.getByRole('heading', { name: 'Loss coverage' }).waitFor()
+  assert.deepEqual(await page.getByRole('navigation').getByRole('link').allInnerTexts(), ['Borrow', 'Earn', 'Account', 'Markets', 'Safety'])
   await done()
 })

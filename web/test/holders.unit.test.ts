@@ -1,22 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Pin, Pool } from 'coffer-sdk'
+import type { Pin } from 'coffer-sdk'
 import { deriveVaults } from 'coffer-sdk/keys/vaults.ts'
 import { isContact } from '../src/lib/contacts.ts'
 import { addressUrl } from '../src/lib/explorer.ts'
 import { reservesOf } from '../src/lib/reserves.ts'
 import type { Schemas } from '../src/lib/types.ts'
 
-test('reserves add up, and count as covered only if a recent count shows it', () => {
+test('reserves are those of one count, and count as covered only if a recent count shows it', () => {
   const good = '2026-01-01T00:00:00Z'
   const of = (custody: object, deficit = '0', age = 0) =>
     reservesOf(
       { amount: '61', books: '66', leaving: '5', missing: '0', good, ...custody } as Schemas['Custody'],
-      { decimals: 6, supplied: '100', borrowed: '40', deficit } as Pool,
+      { decimals: 6, deficit },
       Date.parse(good) + age,
     )
-  assert.deepEqual(of({}), { required: '61', sign: '+', other: '1', short: undefined, covered: true })
-  assert.deepEqual(of({ books: '55', amount: '50' }, '10'), { required: '50', sign: '−', other: '10', short: '10', covered: false })
+  assert.deepEqual(of({}), { required: '61', counted: good, covered: true })
+  assert.deepEqual(of({ books: '55', amount: '50', counted: 'later' }, '10'), { required: '50', counted: 'later', covered: false })
+  assert.equal(of({ missing: '1' }).counted, undefined, 'a failed count is newer than the last good one')
   for (const r of [of({ amount: '60' }), of({ missing: '1' }), of({ good: undefined }), of({}, '0', 600_000)])
     assert.equal(r.covered, false)
 })

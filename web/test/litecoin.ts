@@ -6,7 +6,20 @@ import { bech32 } from '@scure/base'
 import { type Coffer, read } from 'coffer-sdk'
 import { parseReceipt } from 'coffer-sdk/unsigned'
 import type { Page } from 'playwright-core'
-import { assertAccessible, button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import {
+  assertAccessible,
+  assertMainAction,
+  button,
+  cluster,
+  command,
+  heading,
+  moreAction,
+  origin,
+  picture,
+  test,
+  visit,
+  withoutWallet,
+} from './browser.ts'
 import { provideLiquidity } from './liquidity.ts'
 import { ethereumKey } from './wallets.ts'
 
@@ -31,14 +44,12 @@ async function sendWhatIsShown(page: Page, asset: string) {
 
 test('a holder of LTC borrows without a wallet, repays and gets the LTC back', async () => {
   // Without the testnet's token, the page has no wallet and shows the waits of a real network.
-  const { page, done } = await visit('', {}, async page => {
-    await page.addInitScript(() => history.replaceState(null, '', location.hash.replace(/\?t=.*/, '')))
-  })
+  const { page, done } = await visit('', {}, withoutWallet)
   page.setDefaultTimeout(60_000)
   await button(page, 'Connect wallet').click()
-  await page.getByRole('link', { name: 'open a loan that needs no signature' }).waitFor()
+  await page.getByRole('link', { name: 'open an unsigned loan' }).waitFor()
   await inspect(page, 'ltc-connect')
-  await page.getByRole('link', { name: 'open a loan that needs no signature' }).click()
+  await page.getByRole('link', { name: 'open an unsigned loan' }).click()
   assert.equal(await page.getByLabel('Collateral asset').inputValue(), 'ltc')
   await page.getByLabel('Collateral', { exact: true }).fill('30')
   await page.getByRole('textbox', { name: 'Amount to borrow' }).fill('500')
@@ -57,7 +68,8 @@ test('a holder of LTC borrows without a wallet, repays and gets the LTC back', a
   await button(page, 'Open loan').click()
 
   assert.match((await page.locator('[data-address]').getAttribute('data-address')) ?? '', /^rltc1/)
-  assert.equal(await button(page, 'Pay from a wallet').count(), 0)
+  assert.equal(await button(page, 'Use a browser wallet').count(), 0)
+  await assertMainAction(page, /^Pay 30 LTC with your wallet$/)
   await inspect(page, 'ltc-deposit')
   await sendWhatIsShown(page, 'LTC')
   await heading(page, /^You owe/)
@@ -65,7 +77,7 @@ test('a holder of LTC borrows without a wallet, repays and gets the LTC back', a
   await page.getByLabel('Amount to add').fill('1')
   await wait.waitFor()
   await inspect(page, 'ltc-top-up')
-  await button(page, 'Withdraw collateral').click()
+  await moreAction(page, 'Withdraw collateral')
   await page.getByText('has no wallet that can sign requests').waitFor()
   await button(page, 'Repay').click()
   await sendWhatIsShown(page, 'USDT')
@@ -73,7 +85,7 @@ test('a holder of LTC borrows without a wallet, repays and gets the LTC back', a
   await inspect(page, 'ltc-repaid')
   const { outflows } = await read(c, '/v1/accounts/{id}/outflows', { id: parseReceipt(c, page.url()).account })
   assert.ok(outflows.some(o => o.to === own && Number(o.gross) > 29.9))
-  await page.getByRole('link', { name: 'Track payout' }).click()
+  await page.getByRole('link', { name: 'Track the return' }).click()
   await page.getByText(own).first().waitFor()
   await inspect(page, 'ltc-payout')
   await done()
@@ -87,15 +99,16 @@ test('LTC is supplied, borrowed and repaid with a wallet of another chain', asyn
   await page.getByLabel(/^Address that receives/).fill(own)
   await button(page, 'Try it with test coins').click()
   await heading(page, /^You owe 5(\.\d+)?\sLTC/)
+  await button(page, 'Repay').click()
   await page.getByText('A repayment in LTC counts only when it is final').waitFor()
   await inspect(page, 'ltc-debt')
   await button(page, 'Send test coins').click()
   await heading(page, /^Repaid\. Your BTC has been returned/)
 
-  await page.goto(`${origin}/#/committee`)
+  await page.goto(`${origin}/#/safety`)
   await page.getByText('Vault addresses').click()
   await page.getByText(/^rltc1q/).waitFor()
   assert.equal(await page.getByText('A vault does not match').count(), 0)
-  await inspect(page, 'ltc-committee')
+  await inspect(page, 'ltc-safety')
   await done()
 })

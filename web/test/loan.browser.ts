@@ -9,7 +9,7 @@ import { type Ask, account, accountOf, type Coffer, type Pool, pools, prepare, r
 import { depositAddress } from 'coffer-sdk/keys'
 import type { Page } from 'playwright-core'
 import { principalAt, serveProvider } from '../../sdk/test/icp-provider.ts'
-import { button, cluster, link, origin, picture, visit } from './browser.ts'
+import { button, cluster, link, moreAction, origin, picture, visit } from './browser.ts'
 import { Provider } from './provider.ts'
 import { ethereumKey, personalSign, phantom, uniSat } from './wallets.ts'
 
@@ -199,6 +199,7 @@ async function completeLoan(t: TestContext, c: Coffer, give: Pool, take: Pool) {
   await page.locator('dt:text-is("Collateral return address") + dd').getByText(returnAddress).waitFor()
   await pay(give)
   await heading(page, /^You owe/)
+  await button(page, 'Repay').click()
   await pay(take)
   await heading(page, /^Repaid\. Your \w+ has been returned/)
   const returned = await paidOut(c, id, give)
@@ -267,7 +268,8 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   const { page, done } = await visitRecorded(`#/loan/${id}`)
   await sendWhatIsShown(page, give)
   await heading(page, /^You owe/)
-  await page.getByLabel('Notify me in this browser').click()
+  await button(page, 'Warn me in this browser').click()
+  await button(page, 'Repay').click()
   await picture(page, 'loan-repay')
 
   await page.getByLabel('In part').check()
@@ -291,7 +293,7 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   await sendWhatIsShown(page, give)
   await reaches(page, added)
 
-  await button(page, 'Repay with collateral').click()
+  await moreAction(page, 'Repay with collateral')
   await page.getByLabel(/^Maximum \w+ to repay/).fill(worth(loanUsd / 5, take))
   const [, sold] = await projection(page)
   assert.ok(sold > added, `${added} became ${sold}`)
@@ -300,13 +302,13 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   assert.deepEqual(await accessibilityFaults(page), [])
   await page.setViewportSize({ width: 1280, height: 900 })
 
-  await button(page, 'Standing protection').click()
+  await moreAction(page, 'Standing protection')
   await button(page, 'Review offer').click()
   await button(page, 'Sign').click()
   await page.getByText(/Below a health factor of 1\.15, it sells enough to restore 1\.40/).waitFor()
   await picture(page, 'loan-protect')
 
-  await button(page, 'Withdraw collateral').click()
+  await moreAction(page, 'Withdraw collateral')
   // What remains gives a health factor of 1.35, which is within the LTV limit and low enough for a warning.
   const remainingUsd = (1.35 * 0.8 * loanUsd) / (give.liquidationThresholdBps / 10_000)
   await page.getByLabel('Amount to withdraw').fill(((1.25 * collateralUsd - remainingUsd) / Number(give.price?.low)).toFixed(4))

@@ -258,5 +258,5 @@ test('credited bitcoin is not called confirmed early by a node that reports no d
 
 test('a unit lost to rounding is not shown as negative interest', () => {
   const label = (amount: string) => balanceRows({ side: 'collateral', lines: [{ kind: 'interest', amount }] }, 8).rows[0]?.label
-  assert.deepEqual(['0.00000001', '-0.00000001'].map(label), ['Interest earned', 'Rounding'])
+  assert.deepEqual(['0.00000001', '-0.00000001'].map(label), ['Interest earned', undefined])
 })

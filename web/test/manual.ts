@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { button, heading, test, visit } from './browser.ts'
+import { button, heading, repayWithTestCoins, test, visit } from './browser.ts'
 
 /** At this width, the text stays legible in a page of the manual. */
 const viewport = { width: 1120, height: 900 }
@@ -41,8 +41,8 @@ test('a reader of the manual borrows and repays', async () => {
   await figure(page, 'collateral', 772)
   await button(page, 'Send test coins').click()
   await heading(page, /^You owe 5,000(\.\d+)? USDT/)
-  await figure(page, 'loan', 692)
-  await button(page, 'Send test coins').click()
+  await figure(page, 'loan', 640)
+  await repayWithTestCoins(page)
   await heading(page, /^Repaid\. Your BTC has been returned/)
   await figure(page, 'repaid', 570)
   await done()

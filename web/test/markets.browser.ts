@@ -11,7 +11,7 @@ test('the table of markets leads to a page with the parameters and the rate curv
   const pool = (await pools(await cluster())).find(p => p.id === 'btc')
   assert.ok(pool)
   const { page, done } = await visit()
-  await page.getByRole('link', { name: 'Compare markets' }).click()
+  await page.getByRole('link', { name: 'Markets' }).click()
   await page.getByRole('link', { name: 'BTC on Bitcoin', exact: true }).click()
   await page.getByRole('heading', { level: 1, name: 'BTC on Bitcoin' }).waitFor()
   const value = async (term: string) => (await page.locator(`dt:has-text("${term}") + dd`).innerText()).trim()
@@ -25,7 +25,7 @@ test('the table of markets leads to a page with the parameters and the rate curv
   await done()
 })
 
-test('the committee page shows floats, price sources and releases when every node takes two seconds', { timeout }, async () => {
+test('the status page shows floats, price sources and releases when every node takes two seconds', { timeout }, async () => {
   const { version } = await read(await cluster(), '/v1/status')
   const { page, done } = await visit('#/committee', {}, async page => {
     await page.route(/\/v1\/(status|sessions)/, async route => {

@@ -76,7 +76,7 @@ test('a stray token is returned, and the history shows it', async () => {
   await inspect(page, 'return')
   await button(page, 'Review return').click()
   assert.ok((await page.locator('pre.text').innerText()).includes(`From: eip155:1338:${address}\nToken: ${token}\nBase units: ${units}\n`))
-  await page.getByText('Would succeed').waitFor()
+  await button(page, 'Sign').click({ trial: true })
   await inspect(page, 'return-sign')
   await button(page, 'Sign').click()
   await heading(page, /^Token return on Base: Returned/)
@@ -111,6 +111,7 @@ test('a loan is taken on the rollup, and an outage is shown beside its repayment
   await page.getByLabel('Asset to borrow').selectOption('usdc.base')
   await button(page, 'Try it with test coins').click({ timeout })
   await heading(page, /^You owe [\d,.]+\sUSDC/)
+  await button(page, 'Repay').click()
   await page.locator('.slip .big', { hasText: /USDC on Base$/ }).waitFor()
   await command('outage', { chain: 'base', on: true })
   try {

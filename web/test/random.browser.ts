@@ -137,8 +137,8 @@ const missed = (error: unknown) => error instanceof errors.TimeoutError || /not 
 test('a user who acts at random meets no dead end and no console error', { timeout: (seconds + 240) * 1000 }, async t => {
   const user = await newUser(await cluster())
   const texts = [...amounts, ...amounts, ...others, user.address, user.address, `ethereum:${user.address}`]
-  const forms = ['', 'earn', 'account', `loan/${user.loan}`]
-  const reports = ['market/usdt.eth', 'market/none', 'committee', 'risk', 'payout/1', 'payout/x', 'loan/x', 'account/x', 'sign', 'nothing']
+  const forms = ['', 'earn', 'account', 'supply-loan', `loan/${user.loan}`]
+  const reports = ['market/usdt.eth', 'market/none', 'status', 'safety', 'payout/1', 'payout/x', 'loan/x', 'account/x', 'sign', 'nothing']
   const steps: string[] = []
   const { page, done } = await visit('', {}, page => confine(page, user))
   page.setDefaultTimeout(2000)

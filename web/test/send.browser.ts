@@ -129,7 +129,7 @@ test('collateral is sent from a second wallet, and a lost answer does not invite
   const { page, done } = await visit(`#/loan/${loan}`, {}, w.inject)
   await header(page).getByText('0x').waitFor()
   const signs = await header(page).innerText()
-  await button(page, 'Pay from a wallet').click()
+  await button(page, 'Use a browser wallet').click()
   await button(page, w.name).click()
   await page.getByText(/Balance: 2\sETH/).waitFor()
   await page.reload()

@@ -18,7 +18,7 @@ test('the loan form and the market page show a passed cut', async () => {
   await page.locator('#get').fill('10000')
   await page.getByText(/threshold of BTC to 10% in steps from .*Jan 2040.* would then be 0\.\d\d\. The loan can be liquidated/).waitFor()
   await assertAccessible(page)
-  await page.getByRole('link', { name: 'Compare markets' }).click()
+  await page.getByRole('link', { name: 'Markets' }).click()
   await page.locator('a[href="#/market/btc"]').click()
   await page.getByText(/threshold of BTC to 10% in steps from .*Mar 2040, \d\d:\d\d\.$/).waitFor()
   await done()

@@ -6,7 +6,7 @@ after(close)
 
 const timeout = 120_000
 
-test('the committee page shows the treasuries, and how to veto a payment', { timeout }, async () => {
+test('the status page shows the treasuries, and how to veto a payment', { timeout }, async () => {
   const soon = new Date(Date.now() + 3_600_000).toISOString()
   const payment = {
     hash: 'ab'.repeat(32),

@@ -7,7 +7,20 @@ import { depositAddress } from 'coffer-sdk/keys'
 import { makeReceipt, openUnsignedLoan, parseReceipt, prepareUnsignedLoan, receiptLink } from 'coffer-sdk/unsigned'
 import type { Page } from 'playwright-core'
 import type { Schemas } from '../src/lib/types.ts'
-import { assertAccessible, button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import {
+  assertAccessible,
+  assertMainAction,
+  button,
+  cluster,
+  command,
+  heading,
+  moreAction,
+  origin,
+  picture,
+  test,
+  visit,
+  withoutWallet,
+} from './browser.ts'
 import { provideLiquidity } from './liquidity.ts'
 import { Provider } from './provider.ts'
 import { ethereumKey } from './wallets.ts'
@@ -25,7 +38,7 @@ before(async () => {
 /** Opens a URL in a new browser profile, which lacks the testnet's token and so its wallet. */
 async function visitFresh(url: string, setUp?: (page: Page) => Promise<unknown>) {
   const visited = await visit('', {}, async page => {
-    await page.addInitScript(() => history.replaceState(null, '', location.hash.replace(/\?t=.*/, '')))
+    await withoutWallet(page)
     await setUp?.(page)
   })
   visited.page.setDefaultTimeout(60_000)
@@ -68,17 +81,18 @@ test('a borrower without a wallet opens a loan, finds it again, repays it and ge
   await picture(page, 'unsigned-form', true)
   await button(page, 'Continue without a wallet').click()
   await page.getByText('You owe nothing until').waitFor()
+  assert.match(await mainText(page), /exchange’s address.*cannot claim insurance.*Only the two assets/s)
   await assertAccessible(page)
   await picture(page, 'unsigned-review', true)
   await button(page, 'Open loan').click()
 
-  await assertAddressesComeFirst(page)
-  assert.match(await mainText(page), /exchange’s address.*cannot claim insurance.*Only the two assets.*Send to this address/s)
+  await slip(page).waitFor()
   await assertAccessible(page)
   await picture(page, 'unsigned-deposit', true)
   const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Save receipt').click()])
   const saved = await readFile(await download.path(), 'utf8')
   assert.ok(saved.includes(`\n${page.url()}\n`))
+  await page.getByText('Print, copy or forget').click()
   await button(page, 'Print').click()
   await page.emulateMedia({ media: 'print' })
   await page.locator('.sheet').waitFor()
@@ -94,6 +108,7 @@ test('a borrower without a wallet opens a loan, finds it again, repays it and ge
   page = second.page
   await page.getByRole('searchbox').fill(deposit.txid)
   await page.keyboard.press('Enter')
+  await button(page, 'Repay').click()
   await assertAddressesComeFirst(page)
   await picture(page, 'unsigned-active', true)
   assert.match(saved, new RegExp(`To repay.*\n${(await sendWhatIsShown(page, 'USDT')).address}\n`))
@@ -129,6 +144,7 @@ test('a receipt restores a loan that the ledger does not have, and late collater
   const { page, done } = await visitFresh(receiptLink(origin, receipt))
   await heading(page, /not in the ledger/)
   await page.getByText(refundTo).waitFor()
+  await assertMainAction(page, /^Restore loan$/)
   await picture(page, 'unsigned-pruned', true)
   await button(page, 'Restore loan').click()
   await heading(page, /^This loan has expired\. No BTC is waiting/)
@@ -189,10 +205,12 @@ test('the page explains a refunded payout and a refunded return', async () => {
     })
   })
   await heading(page, /^The loan could not be paid out\. Repay the remaining 0\.01/)
+  await assertMainAction(page, /^Repay$/)
   owed = '0'
   await heading(page, /^The loan could not be paid out\. The return of your BTC failed and will be tried again/)
   assert.match(await mainText(page), /No signature needed.*Next attempt: /s)
   assert.doesNotMatch(await mainText(page), /needs (a|your) signature/i)
+  await assertMainAction(page, /^Take a new loan$/)
   await picture(page, 'unsigned-retry', true)
   await done()
 })
@@ -206,7 +224,7 @@ test('a return address does not list the loan as its own, but can act on its pag
   await heading(page, /^You owe/)
   await button(page, 'Connect wallet').click()
   await button(page, name).click()
-  await button(page, 'Withdraw collateral').click()
+  await moreAction(page, 'Withdraw collateral')
   await page.getByLabel('Amount to withdraw').fill('0.5')
   await button(page, 'Review withdrawal').click()
   await button(page, 'Sign').click()
@@ -216,7 +234,7 @@ test('a return address does not list the loan as its own, but can act on its pag
   await heading(page, /^You have no loans or supply/)
   await page.goto(`${origin}/#/account/${receipt.account}`)
   await heading(page, /^This account has/)
-  assert.doesNotMatch(await mainText(page), /Supply more|Manage your loan/)
+  assert.doesNotMatch(await mainText(page), /Supply more|More actions/)
   await done()
 })
 

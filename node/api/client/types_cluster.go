@@ -225,6 +225,7 @@ type Need struct {
 type Custody struct {
 	Asset   string     `json:"asset"`
 	Height  uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
+	Counted *time.Time `json:"counted,omitempty" doc:"The start time of the reconciliation to which amount, leaving, books and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0."`
 	Amount  string     `json:"amount" doc:"The balance at the cluster's addresses, in base units."`
 	Leaving string     `json:"leaving" doc:"The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units."`
 	Books   string     `json:"books" doc:"The amount that custody must hold according to the ledger, in base units."`

@@ -1,12 +1,12 @@
 <script lang="ts">
-// The fields for what a node could lie about: the guardians' keys, unless they are pinned, and Bitcoin's height.
+// The fields for what a node could lie about: Bitcoin's height, and the guardians' keys of an existing loan unless they are pinned.
 import { net } from '../lib/cluster.svelte.ts'
 import { explorerHome } from '../lib/explorer.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 
 interface Props {
   height: string
-  guardians: string
+  guardians?: string
   /** The words after "block height". */
   time: string
   /** Fills in the node's values, which only a testnet offers. */

@@ -5,13 +5,11 @@ import { type EscrowLoan, type Kit, maxCoins, minCoinSats, type Signer } from 'c
 import { onMount } from 'svelte'
 import { hideNodeText } from '../lib/address-shown.svelte.ts'
 import { exact } from '../lib/format.ts'
-import { groups } from '../lib/groups.ts'
-import { paymentText } from '../lib/payment.ts'
 import { qr } from '../lib/qr.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import { failure } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
-import Qr from '../parts/Qr.svelte'
+import Payment from '../parts/Payment.svelte'
 import Confirm from './Confirm.svelte'
 import { download } from './download.ts'
 import { type Progress, progressOf, remember, resume, type Steps } from './progress.ts'
@@ -27,7 +25,6 @@ let steps = $state.raw<Steps>()
 let failed = $state('')
 let offered = $state.raw<Kit>()
 let taken = $state(false)
-let sent = $state('')
 
 /** The loan is read again while its address is shown, so each reading is compared with the signed collateral. */
 const { amount, problem } = $derived.by((): { amount?: string | undefined; problem?: string } => {
@@ -75,11 +72,6 @@ function saveKit({ fileName, text }: Kit) {
   download(fileName, text)
   taken = true
 }
-
-async function faucet(address: string) {
-  sent = 'Sending test coins.'
-  sent = await send(c, 'btc', address, amount ?? '0.1').then(() => 'Sent. The transfer appears here once it is in a block.', failure)
-}
 </script>
 
 {#if !steps}
@@ -89,31 +81,15 @@ async function faucet(address: string) {
   <button type="button" onclick={() => attempt()}>Check again</button>
 {:else if steps.address && c.assets.btc}
   {const address = $derived(steps.address)}
-  <div class="slip">
-    <Qr text={paymentText(c.assets.btc, address, amount)} by={qr} />
-    <dl>
-      {#if amount}
-        <dt>Amount, in one transfer</dt>
-        <dd class="big anywhere">{exact(amount, bitcoin)}</dd>
-      {/if}
-      <dt>Send to the escrow’s address on Bitcoin</dt>
-      <dd class="address" data-address={address}>
-        {#each groups(address) as part, i (i)}
-          <span>{part}</span>
-        {/each}
-      </dd>
-      <dd class="does">
-        <Copy main={!testnet.confirmed} text={address} what="Copy address" />
-        {#if amount}
-          <Copy text={amount} what="Copy amount" />
-        {/if}
-        {#if testnet.confirmed}
-          <button type="button" class="main" onclick={() => faucet(address)}>Send test coins</button>
-        {/if}
-      </dd>
-    </dl>
-  </div>
-  <p class="small" aria-live="polite">{sent}</p>
+  <Payment
+    asset={c.assets.btc}
+    {address}
+    {amount}
+    label="Amount, in one transfer"
+    by={qr}
+    invite
+    faucet={testnet.confirmed ? () => send(c, 'btc', address, amount ?? '0.1') : undefined}
+  />
   <p class="says">
     Compare this address with your recovery kit. <b>Do not send twice:</b> a transfer appears once it is in a block, and counts an hour
     later. Less than {exact(toDecimal(BigInt(minCoinSats), 8), bitcoin)} does not count, and is locked until block {loan.terms.exitHeight}.

@@ -2,14 +2,15 @@
 // The page of an escrow loan, from funding to release.
 import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk'
 import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
+import { tick } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
-import { clock, coins, day, price, short, when } from '../lib/format.ts'
+import { coins, day, price, short, when } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import Claimables from '../parts/Claimables.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
-import LowHealth from '../parts/LowHealth.svelte'
+import LoanActions from '../parts/LoanActions.svelte'
 import Repay from '../parts/Repay.svelte'
 import Transfers from '../parts/Transfers.svelte'
 import Warnings from '../parts/Warnings.svelte'
@@ -38,15 +39,22 @@ const [before, emphasized, after, explanation] = $derived(view ? headline(view) 
 const terms = $derived(JSON.stringify([view?.loan.terms, view?.loan.signedCollateral]))
 /** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
 const lied = $derived(/_MISMATCH$|^INVALID_ANSWER$/.test(Object(data.failed).code))
-const chosen = draft(`manage ${id}`, { topUp: false as boolean })
+const chosen = draft(`manage ${id}`, { action: '' })
 /** While the escrow's address can appear, the page leaves out the account's activities and claims, which hold a node's text. */
-const funding = $derived(view?.waits || (view?.active && chosen.topUp))
+const funding = $derived(view?.waits || (view?.active && chosen.action === 'add'))
+
+let form = $state<HTMLElement>()
+async function open(action: string) {
+  chosen.action = action
+  await tick()
+  form?.scrollIntoView()
+}
 </script>
 
 <svelte:head><title>Escrow loan · Coffer</title></svelte:head>
 
 {#if view}
-  <p class="ref">Escrow loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
+  <p class="ref">Escrow loan {short(id)}</p>
 {/if}
 <h1>{before}<b>{emphasized}</b>{after}</h1>
 {#if explanation}
@@ -62,7 +70,6 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
     {:else}
       {const { loan, bitcoin, take, blocksLeft } = $derived(view)}
       {#if view.active}
-        <LowHealth shown={view.health} delay={v.account.health.liquidationDelay} />
         {#if blocksLeft <= 14 * blocksPerDay}
           <p class={blocksLeft <= 7 * blocksPerDay ? 'risk' : 'notice'} role="alert">
             {blocksLeft > 0
@@ -73,26 +80,10 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
       {/if}
       {const running = $derived(view.active || (view.waits && !loan.missing))}
       <div class="two">
-        {#if running}
-          <section class="part">
-            <Health shown={view.health} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={view.sold} />
-            {#if view.waits}
-              <p class="small">These figures are estimates until the loan is granted.</p>
-            {/if}
-            <dl class="rows">
-              <dt>Due</dt>
-              <dd>
-                around {day(net.now + blocksLeft * 600_000)}{#if view.active}
-                  <small>at Bitcoin block {dueHeight(loan.terms)}</small>
-                {/if}
-              </dd>
-              <dt>In escrow</dt>
-              <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
-              <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
-            </dl>
-          </section>
-        {/if}
-        <div class="work">
+        <div>
+          {#if running && view.waits}
+            <Warnings c={v.c} account={id} shown={null} escrow main />
+          {/if}
           {#if loan.incoming && !(view.waits && !loan.missing)}
             <p class="says" role="status">
               A transfer of {coins(loan.incoming, bitcoin)} to the escrow is not final yet. Do not send it again.
@@ -113,24 +104,31 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
             </section>
           {:else if view.active}
             <section class="part">
-              <h2>Manage your loan</h2>
-              <p class="does actions">
-                <button type="button" aria-pressed={!chosen.topUp} onclick={() => (chosen.topUp = false)}>Repay</button>
-                <button type="button" aria-pressed={chosen.topUp} onclick={() => (chosen.topUp = true)}>Add collateral</button>
-              </p>
-              {#if chosen.topUp && lacksProof(v.c, loan)}
-                <p class="says">
-                  After a key rotation, this browser cannot verify the escrow’s address. Use the browser in which you funded the loan, or
-                  the address in your saved recovery kit.
-                </p>
-              {:else if chosen.topUp}
-                <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
-                {#key terms}
-                  <Funding c={v.c} {loan} topUp />
-                {/key}
-              {:else}
-                <Repay c={v.c} account={v.account} activities={v.activities} pools={v.pools} pool={take} />
-              {/if}
+              <Health shown={view.health} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={view.sold} />
+              <LoanActions
+                account={v.account}
+                activities={v.activities}
+                pools={v.pools}
+                debt={take}
+                collateral={bitcoin}
+                open={chosen.action}
+                onopen={open}
+              />
+              <div bind:this={form}>
+                {#if chosen.action === 'add' && lacksProof(v.c, loan)}
+                  <p class="says">
+                    After a key rotation, this browser cannot verify the escrow’s address. Use the browser in which you funded the loan, or
+                    the address in your saved recovery kit.
+                  </p>
+                {:else if chosen.action === 'add'}
+                  <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
+                  {#key terms}
+                    <Funding c={v.c} {loan} topUp />
+                  {/key}
+                {:else if chosen.action}
+                  <Repay c={v.c} account={v.account} activities={v.activities} pools={v.pools} pool={take} />
+                {/if}
+              </div>
             </section>
           {:else if Number(loan.releasable) > 0}
             <Release c={v.c} {loan} />
@@ -149,13 +147,24 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
           </p>
         </div>
         <aside>
-          {#if running}
-            <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
-          {:else if view.waits}
+          {#if view.active}
+            <Warnings c={v.c} account={id} shown={view.health} escrow />
+          {/if}
+          {#if view.active || view.waits}
             <section class="part">
               <dl class="rows">
+                {#if running}
+                  <dt>Due</dt>
+                  <dd>
+                    around {day(net.now + blocksLeft * 600_000)}{#if view.active}
+                      <small>at Bitcoin block {dueHeight(loan.terms)}</small>
+                    {/if}
+                  </dd>
+                  <dt>In escrow</dt>
+                  <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
+                {/if}
                 <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
-                {#if view.sold}
+                {#if view.waits && view.sold}
                   <dt>Liquidation price</dt>
                   <dd>{price(view.sold.price, 'up')}</dd>
                 {/if}
@@ -170,24 +179,10 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
 </Fresh>
 
 <style>
-@media (min-width: 900px) {
-  .two {
-    grid-template-rows: auto 1fr;
-  }
-  .work {
-    grid-area: 1 / 1 / 3;
-  }
-}
-.actions,
 .more {
   margin-block: var(--s3);
 }
 .risk {
   margin-top: var(--s3);
-}
-[aria-pressed="true"] {
-  color: var(--paper);
-  background: var(--ink);
-  border-color: var(--ink);
 }
 </style>

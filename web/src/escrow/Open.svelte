@@ -1,5 +1,5 @@
 <script lang="ts">
-// The form for a new escrow loan. It shares its draft with the form for a pooled loan, so that switching keeps the input.
+// The form for a new escrow loan. It shares its draft with the form for a simple loan, so that switching keeps the input.
 import { health, mostLoan, type Pool, pools, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { debtAfter, exitDelay, maxBlocks, minBlocks } from 'coffer-sdk/escrow'
 import { live, net } from '../lib/cluster.svelte.ts'
@@ -14,9 +14,9 @@ import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, failure, onNetwork } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
+import EscrowElsewhere from '../parts/EscrowElsewhere.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
-import Holders from '../parts/Holders.svelte'
 import LoanKind from '../parts/LoanKind.svelte'
 import MonthlyCost from '../parts/MonthlyCost.svelte'
 import Submit from '../parts/Submit.svelte'
@@ -82,8 +82,8 @@ const f = $derived.by(() => {
   }
 })
 
-const entered = draft('escrow checks', { height: '', guardians: '', read: '' })
-const facts = $derived(offer && checkFacts(entered, net.guardians, offer))
+const entered = draft('escrow checks', { height: '', read: '' })
+const facts = $derived(offer && checkFacts({ height: entered.height, guardians: '' }, net.guardians, offer))
 const hasRead = $derived(!!offer && entered.read === conditionsOf(offer))
 const unchecked = $derived(facts?.problem || (hasRead ? '' : 'Confirm that you have read the risks.'))
 
@@ -146,15 +146,19 @@ function next(e: Event) {
 
 <Fresh of={data} rows={6}>
   {#snippet children()}
-    {#if !offer}
+    {#if !offer || net.guardians.length === 0}
       <section class="part">
-        <p>This cluster does not offer escrow loans.</p>
-        <a class="button" href="#/">Take a pooled loan</a>
+        {#if offer}
+          <EscrowElsewhere />
+        {:else}
+          <p>This cluster does not offer escrow loans.</p>
+        {/if}
+        <a class="button main" href="#/">Take a simple loan</a>
       </section>
     {:else if !bitcoin || !take || !f}
       <section class="part"><p>Escrow loans need the prices of bitcoin and of a stablecoin, which are not available now.</p></section>
     {:else}
-      <LoanKind escrow />
+      <LoanKind kind="escrow" />
       <form class="two form" onsubmit={next}>
         <div class="part">
           <div class="field">
@@ -257,18 +261,8 @@ function next(e: Event) {
             <Wallets verb="Use" use={({ key }, holder) => Object.assign(form, { key, holder })} />
           {/if}
           <h2>Guardians</h2>
-          {#if net.guardians.length > 0}
-            <p>A liquidation needs {offer.quorum} of your pinned guardians: {net.guardians.map(g => g.name).join(', ')}.</p>
-          {:else}
-            <p>A liquidation needs {offer.quorum} of these:</p>
-            <Holders guardians={offer.guardians} />
-          {/if}
-          <Facts
-            bind:height={entered.height}
-            bind:guardians={entered.guardians}
-            time="now"
-            fill={() => Object.assign(entered, { height: String(offer.height), guardians: offer.guardians.join('\n') })}
-          />
+          <p>A liquidation needs {offer.quorum} of your pinned guardians: {net.guardians.map(g => g.name).join(', ')}.</p>
+          <Facts bind:height={entered.height} time="now" fill={() => (entered.height = String(offer.height))} />
           <h2>The most you can lose</h2>
           <Risks
             of={{ ...offer, amount: f.borrowed, blocks, bonusBps: offer.liquidationBonusBps }}

@@ -1,4 +1,4 @@
-/** The operators' floats, as the committee page lists them. */
+/** The operators' floats, as the status page lists them. */
 import { type Asset, toDecimal } from 'coffer-sdk'
 import type { Schemas } from './types.ts'
 

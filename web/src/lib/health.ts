@@ -24,3 +24,11 @@ export function healthOf(told: Schemas['Health'], pools: Pool[]): string | null 
     })
   return told.unknown || isEscrowed(told) ? told.healthFactorShown : worse(told, health(held('collateral'), held('owed')))
 }
+
+/** The first two warning levels of `coffer notify`. A loan can be opened below the first, with consent. */
+export const [goodFrom, dangerBelow] = [1.5, 1.2]
+
+export const inDanger = (shown: string | null) => shown !== null && Number(shown) < dangerBelow
+
+/** A health factor in one word, which is also the name of its color in app.css. */
+export const rating = (shown: string) => (inDanger(shown) ? 'danger' : Number(shown) < goodFrom ? 'fair' : 'good')

@@ -125,13 +125,13 @@ export function loan(
         ? rest
         : ([
             { what: 'Payout signed', at: 'next' },
-            { what: 'Paid', at: 'next' },
+            { what: 'Paid out', at: 'next' },
           ] satisfies Stop[])),
     )
     return stops
   }
   stops.push(planned.at === 'now' ? planned : signing)
-  stops.push(mined.at === 'now' ? mined : paid)
+  stops.push(mined.at === 'now' ? mined : { ...paid, what: 'Paid out' })
   return stops
 }
 

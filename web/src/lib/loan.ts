@@ -1,7 +1,8 @@
 /** What the page of a simple loan shows, derived from what the nodes report. */
 import { type Coffer, health, type Pool, soldBelow } from 'coffer-sdk'
 import { hasTerms, type LoanTerms } from './confirm.ts'
-import { healthOf } from './health.ts'
+import { isHalted } from './halt.ts'
+import { healthOf, inDanger } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
 import { liquidationPrices } from './loan-risk.ts'
@@ -86,4 +87,17 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     stops: loan(v, give, unseen),
     unseen,
   }
+}
+
+/**
+ * The page's main action. A loan that needs nothing from its borrower leads to its returning collateral, or to a new loan.
+ */
+export function nextStep(view: LoanPage) {
+  if (view.missing && !view.unseen) return [view.give, view.take].some(isHalted) ? 'wait' : 'deposit'
+  if (view.waits) return 'warnings'
+  if (view.runs && (!view.remainder || view.remainder.waits))
+    return view.paid || view.unpaid || inDanger(view.health) ? 'manage' : 'warnings'
+  if (view.back?.outflow && !view.back.paid) return 'track'
+  const needsSignature = view.ending && !view.loan.receipt && !view.auto && !view.back && Number(view.kept) > 0
+  return needsSignature ? 'withdraw' : 'borrow'
 }

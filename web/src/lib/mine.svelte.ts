@@ -1,8 +1,11 @@
 /** The connected wallet's account, which may not be open yet, and all pools. */
 import { account, accountOf, accountsOf, activities, type Coffer, CofferError, pools, read } from 'coffer-sdk'
+import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
+import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import type { Live } from './cluster.svelte.ts'
 import type { Holding } from './portfolio.ts'
 import type { Schemas } from './types.ts'
+import { rememberedLoans } from './unsigned.ts'
 
 export interface Mine {
   c: Coffer
@@ -42,11 +45,15 @@ export async function idOf(c: Coffer, signer: string | undefined): Promise<strin
   return (signer && (await walletAccounts(c, signer)).accounts[0]) || ''
 }
 
-/** Undefined if the ledger has no such account. */
-async function readHolding(c: Coffer, id: string, withActivities = true): Promise<Holding | undefined> {
+/** Undefined if the ledger has no such account. The terms of an unsigned loan are taken from its receipt, if that is given. */
+async function readHolding(c: Coffer, named: string | Receipt, withActivities = true): Promise<Holding | undefined> {
+  const [id, receipt] = typeof named === 'string' ? [named] : [named.account, named]
   try {
-    const [a, list] = await Promise.all([account(c, id), withActivities ? activities(c, id) : undefined])
-    return { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
+    const [a, list] = await Promise.all([
+      receipt ? unsignedLoan(c, receipt) : account(c, id),
+      withActivities ? activities(c, id) : undefined,
+    ])
+    return a && { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
   } catch (error) {
     if (error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT') return undefined
     throw error
@@ -65,7 +72,7 @@ export async function readAccount(c: Coffer, named: string | Promise<string>): P
 /** A browser opens six connections to a node, and calls that queue for one would time out. */
 const accountsAtOnce = 4
 
-async function readHoldings(c: Coffer, ids: string[], withActivities: boolean): Promise<Holding[]> {
+async function readHoldings(c: Coffer, ids: (string | Receipt)[], withActivities: boolean): Promise<Holding[]> {
   const all: (Holding | undefined)[] = []
   for (let i = 0; i < ids.length; i += accountsAtOnce)
     all.push(...(await Promise.all(ids.slice(i, i + accountsAtOnce).map(id => readHolding(c, id, withActivities)))))
@@ -77,20 +84,25 @@ async function loanIds(c: Coffer, signer: string): Promise<string[]> {
   return [...loans, ...escrows]
 }
 
-/** A wallet's simple loans and escrow loans, without their activities. */
-export const readLoans = async (c: Coffer, signer: string) => readHoldings(c, await loanIds(c, signer), false)
+/** The loans of a wallet, if there is one, and those that this browser remembers, without their activities. */
+export async function readLoans(c: Coffer, signer: string | undefined) {
+  return readHoldings(c, [...(signer ? await loanIds(c, signer) : []), ...rememberedLoans(c)], false)
+}
 
 export const isWallet = (subject: string) => subject.includes(':')
 
-/** Reads everything that belongs to a subject, which is a wallet in CAIP-10 form or a single account ID. */
-export async function readPortfolio(c: Coffer, subject: string) {
-  const readAll = async () => {
-    if (!isWallet(subject)) return readHoldings(c, [subject], true)
+/**
+ * Reads everything that belongs to a subject, which is a wallet in CAIP-10 form, a single account ID or empty, and the loans of some
+ * receipts. `pruned` has the receipts whose loans are not in the ledger.
+ */
+export async function readPortfolio(c: Coffer, subject: string, receipts: Receipt[]) {
+  const ids = async () => {
+    if (!isWallet(subject)) return subject ? [subject] : []
     const [{ accounts }, own, loans] = await Promise.all([walletAccounts(c, subject), openedAccount(c, subject), loanIds(c, subject)])
-    return readHoldings(c, [...new Set([...accounts, ...own, ...loans])], true)
+    return [...new Set([...accounts, ...own, ...loans])].filter(id => !receipts.some(r => r.account === id))
   }
-  const [all, holdings] = await Promise.all([pools(c), readAll()])
-  return { c, pools: all, holdings }
+  const [all, holdings] = await Promise.all([pools(c), ids().then(found => readHoldings(c, [...found, ...receipts], true))])
+  return { c, pools: all, holdings, pruned: receipts.filter(r => !holdings.some(h => h.account.id === r.account)) }
 }
 
 export type LiveAccount = Live<Mine>

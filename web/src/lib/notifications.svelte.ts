@@ -78,7 +78,7 @@ export async function check(id: string) {
 
 /** Switches notifications on. It throws an error that says why if the browser will not show them. */
 export async function switchOn(c: Coffer, id: string) {
-  const unsupported = 'This browser cannot show notifications from a page. Most phones cannot.'
+  const unsupported = 'This browser cannot show notifications from a page.'
   if (!('Notification' in window)) throw new Error(unsupported)
   if ((await Notification.requestPermission()) !== 'granted')
     throw new Error('The browser blocks notifications from this site. Allow them in its site settings, and try again.')

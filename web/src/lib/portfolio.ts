@@ -1,7 +1,6 @@
 /** Sorts what a wallet has into the lists of the dashboard. Every balance and every unfinished transfer appears in one of them. */
 import { toDecimal, toUnits } from 'coffer-sdk'
 import { coins, exact } from './format.ts'
-import { healthOf } from './health.ts'
 import { isDue, type Leftover, leftovers } from './leftovers.ts'
 import { isOnItsWay, isStuck, positionIn } from './position.ts'
 import { ending, wasLiquidated } from './story.ts'
@@ -20,25 +19,16 @@ const usdDecimals = 8
 const positive = (amount: string | undefined) => Number(amount ?? 0) > 0
 export const hasDebt = (account: Account) => account.health.positions.some(p => positive(p.owed))
 
-/** Values are in US dollars. `health` is the lowest health factor, because each account is liquidated separately. */
-export function totals(holdings: Holding[], pools: Pool[]) {
-  const positions = holdings.flatMap(h => h.account.health.positions)
-  const sum = (field: 'suppliedValue' | 'owedValue') => positions.reduce((n, p) => n + toUnits(p[field] || '0', usdDecimals), 0n)
+/** The values of one account in US dollars. Accounts do not secure each other, so the values of several are never added up. */
+export function totals({ health, escrow }: Account, pools: Pool[]) {
+  const sum = (field: 'suppliedValue' | 'owedValue') => health.positions.reduce((n, p) => n + toUnits(p[field] || '0', usdDecimals), 0n)
   const price = toUnits(pools.find(p => p.id === 'btc')?.price?.low ?? '0', usdDecimals)
-  const escrowed = holdings.reduce((n, h) => n + (toUnits(h.account.escrow?.balance ?? '0', 8) * price) / 10n ** 8n, 0n)
-  const [supplied, owed] = [sum('suppliedValue') + escrowed, sum('owedValue')]
-  const factors = holdings.flatMap(h => healthOf(h.account.health, pools) ?? [])
-  return {
-    supplied: toDecimal(supplied, usdDecimals),
-    owed: toDecimal(owed, usdDecimals),
-    net: toDecimal(supplied < owed ? owed - supplied : supplied - owed, usdDecimals),
-    negative: supplied < owed,
-    indebted: holdings.some(h => hasDebt(h.account)),
-    health: factors.sort((a, b) => Number(a) - Number(b))[0],
-    /** A price is missing, so the values may be incomplete. */
-    uncertain: holdings.some(h => h.account.health.unknown),
-  }
+  const escrowed = (toUnits(escrow?.balance ?? '0', 8) * price) / 10n ** 8n
+  return { supplied: toDecimal(sum('suppliedValue') + escrowed, usdDecimals), owed: toDecimal(sum('owedValue'), usdDecimals) }
 }
+
+/** Whether an account is a simple loan or an escrow loan, which only its own collateral secures. */
+export const isLoan = (account: Account) => Boolean(account.loan || account.escrow)
 
 /** Coins that wait for their owner. */
 export interface Claimable extends Leftover {

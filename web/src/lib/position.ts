@@ -11,6 +11,7 @@ type Position = Schemas['Position']
 export const positionIn = (account: Account, pool: string): Position | undefined => account.health.positions.find(p => p.pool === pool)
 
 export const least = (a: bigint, b: bigint) => (a < b ? a : b)
+export const greatest = (a: bigint, b: bigint) => (a > b ? a : b)
 
 /** A change of one position, in base units. Negative values reduce it. */
 export interface Change {
@@ -19,8 +20,8 @@ export interface Change {
   owed?: bigint
 }
 
-/** Estimates the health factor after some changes, at the current prices. It is null if no debt remains. */
-export function healthAfter(told: Schemas['Health'], pools: Pool[], changes: Change[]): string | null {
+/** Estimates the health factor after some changes, at the current prices, with 18 decimals. It is null if no debt remains. */
+export function factorAfter(told: Schemas['Health'], pools: Pool[], changes: Change[]): bigint | null {
   const factor = (applied: Change[]) => {
     const held = (part: 'collateral' | 'owed'): Holding[] =>
       pools.flatMap(pool => {
@@ -38,7 +39,13 @@ export function healthAfter(told: Schemas['Health'], pools: Pool[], changes: Cha
   if (after === undefined) return null
   // While a price is suspect, the ledger uses a worse one than it shows. The estimate keeps that margin.
   const reported = told.healthFactor ? toUnits(told.healthFactor, 18) : before
-  return shownHealth(before && reported !== undefined && reported < before ? (after * reported) / before : after)
+  return before && reported !== undefined && reported < before ? (after * reported) / before : after
+}
+
+/** `factorAfter` for display. */
+export function healthAfter(told: Schemas['Health'], pools: Pool[], changes: Change[]): string | null {
+  const factor = factorAfter(told, pools, changes)
+  return factor === null ? null : shownHealth(factor)
 }
 
 /** What a transfer adds to the account after the fee for moving it to the vault, in base units. */

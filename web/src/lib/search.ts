@@ -2,17 +2,29 @@ import { type Coffer, read } from 'coffer-sdk'
 import { confirmedRead } from 'coffer-sdk/confirm.ts'
 import { mentionsReceipt } from 'coffer-sdk/unsigned/find.ts'
 import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
+import { bare, cleaned, short } from './format.ts'
 import type { Schemas } from './types.ts'
-import { receiptPage, verifiedPage } from './unsigned.ts'
+import { receiptPage, rememberedLoans, verifiedPage } from './unsigned.ts'
 
 /** The page that shows the first result for a query, if there is one. */
 export async function search(c: Coffer, q: string): Promise<string | undefined> {
   if (mentionsReceipt(q)) return receiptPage(parseReceipt(c, q))
   const page = await confirmedPage(c, q)
+  const own = !page?.startsWith('#/account/') && rememberedPage(c, q)
+  if (own) return own
   const id = page?.match(/^#\/account\/([0-9a-f]{32})$/)?.[1]
   // If this reading fails, the account's page still links to the loan.
   const account = id && (await read(c, '/v1/accounts/{id}', { id }).catch(() => undefined))
   return (account && verifiedPage(c, account)) || page
+}
+
+/** Nodes do not index the addresses of an unsigned loan, but this browser knows those of its own. The Account page lists them all. */
+function rememberedPage(c: Coffer, q: string): string | undefined {
+  const wanted = cleaned(q).toLowerCase().replace('...', '…')
+  const found = rememberedLoans(c).filter(({ account, terms }) =>
+    [account, short(account), bare(terms.to), bare(terms.refundTo)].some(name => name.toLowerCase() === wanted),
+  )
+  return found.length > 1 ? '#/account' : found[0] && receiptPage(found[0])
 }
 
 async function confirmedPage(c: Coffer, q: string): Promise<string | undefined> {
@@ -33,5 +45,5 @@ function firstPage({ finds }: Pick<Schemas['Finds'], 'finds'>): string | undefin
   // A wallet's dashboard shows its account and all of its loans.
   const account = first?.kind === 'account' || first?.kind === 'wallet' ? first.id : (first?.wallet ?? first?.account)
   if (account) return `#/account/${account}`
-  return first?.kind === 'member' ? '#/committee' : undefined
+  return first?.kind === 'member' ? '#/status' : undefined
 }

@@ -103,7 +103,7 @@ export function activity(a: Schemas['Activity']): { what: string; state: string 
     const state = results[a.tokenReturn.result ?? '']?.state ?? 'In progress'
     return { what, state: `${state}: ${returned(a.tokenReturn)} on ${chainName(a.tokenReturn.chain)}` }
   }
-  if (a.outflow && a.paid) return { what, state: 'Paid' }
+  if (a.outflow && a.paid) return { what, state: 'Paid out' }
   return { what, state: fromNode(localTimes(a.detail)) || (statuses[a.status] ?? 'In progress') }
 }
 

@@ -12,3 +12,12 @@ export function store(key: string, value: unknown) {
   if (value === undefined) localStorage.removeItem(key)
   else localStorage.setItem(key, JSON.stringify(value))
 }
+
+/** The names of all entries. There are none if the storage is disabled. */
+export function storedKeys(): string[] {
+  try {
+    return Object.keys(localStorage)
+  } catch {
+    return []
+  }
+}

@@ -39,6 +39,8 @@ const labels: Record<string, [string, string?]> = {
 }
 
 const maxPlaces = 8
+/** Converting between coins and shares loses a few base units, which a node counts as negative interest. */
+const maxRoundingUnits = 10n
 
 /** The rows of a balance and their sum. The running total is rounded instead of each row, so that the displayed figures add up. */
 export function balanceRows({ side, lines }: Pick<Balance, 'side' | 'lines'>, decimals: number) {
@@ -46,13 +48,16 @@ export function balanceRows({ side, lines }: Pick<Balance, 'side' | 'lines'>, de
   const step = 10n ** BigInt(decimals - places)
   const text = (n: bigint) => (n < 0n ? '−' : '') + fixed(toDecimal(n < 0n ? -n : n, places), places)
   const lacksInterest = side === 'debt' && !lines.some(line => line.kind === 'interest' || line.kind === 'unknown')
-  let sum = 0n
-  const rows = [...lines, ...(lacksInterest ? [{ kind: 'interest', amount: '0' }] : [])].map(({ kind, amount }) => {
-    const before = sum / step
-    sum += amount.startsWith('-') ? -toUnits(amount.slice(1), decimals) : toUnits(amount, decimals)
-    // A node counts rounding as interest.
-    const names = kind === 'interest' && amount.startsWith('-') ? ['Rounding'] : labels[kind]
-    return { label: (side === 'debt' && names?.[1]) || names?.[0] || 'Other', amount: text(sum / step - before) }
+  let [sum, shown] = [0n, 0n]
+  const rows = [...lines, ...(lacksInterest ? [{ kind: 'interest', amount: '0' }] : [])].flatMap(({ kind, amount }) => {
+    const units = amount.startsWith('-') ? -toUnits(amount.slice(1), decimals) : toUnits(amount, decimals)
+    sum += units
+    const lost = kind === 'interest' && units < 0n
+    if (lost && units >= -maxRoundingUnits) return [] // It becomes part of the next row, if there is one.
+    const names = lost ? undefined : labels[kind]
+    const change = sum / step - shown
+    shown += change
+    return { label: (side === 'debt' && names?.[1]) || names?.[0] || 'Other', amount: text(change) }
   })
-  return { rows, total: text(sum / step) }
+  return { rows, total: text(shown) }
 }

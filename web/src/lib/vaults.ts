@@ -1,4 +1,4 @@
-/** The vault addresses on the committee page. This needs elliptic curves, so it is loaded on demand. */
+/** The vault addresses on the Safety page. This needs elliptic curves, so it is loaded on demand. */
 import { type Coffer, read } from 'coffer-sdk'
 import { followKeys } from 'coffer-sdk/keys/rotation.ts'
 import { deriveVaults } from 'coffer-sdk/keys/vaults.ts'

@@ -2,15 +2,19 @@
 import { health, mostLoan, type Pool, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
+import { liveDepth } from '../lib/finality.svelte.ts'
 import { amount, coins, editable, exact, misread, mistyped, price, ticker, typed, usd } from '../lib/format.ts'
+import { available } from '../lib/markets.ts'
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
 import { suggestedLoan } from '../lib/suggested-loan.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
+import { depositWait } from '../lib/wait.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, onNetwork } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
+import Rating from '../parts/Rating.svelte'
 import Submit from '../parts/Submit.svelte'
 
 /** The parts beside and below the form, and those for the testnet. */
@@ -37,6 +41,8 @@ const addresses = draft<Record<string, string | undefined>>('borrow addresses', 
 const assetOf = (p: Pool | undefined) => p && net.client?.assets[p.id]
 const to = $derived(addresses[`to ${take?.chain}`] ?? walletAddress(assetOf(take)))
 const back = $derived(addresses[`back ${give?.chain}`] ?? walletAddress(assetOf(give)))
+const collateralAsset = $derived(assetOf(give))
+const depth = liveDepth()
 const payee = livePayee(() => ({ text: to, asset: assetOf(take), amount: take && typed(form.want, take) }))
 const refundee = livePayee(() => ({ text: back, asset: assetOf(give), whole: true }))
 
@@ -53,8 +59,10 @@ function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): st
   const n = worth / Number(to?.price?.low ?? 0)
   return to && Number.isFinite(n) && n > 0 ? editable(Number(n.toPrecision(2)).toFixed(Math.min(to.decimals, 8)), to) : text
 }
+/** On a testnet, the one-click loan supplies the missing liquidity, so the pool sets no limit. */
+const lender = $derived(take && (testnet.token ? { ...take, cash: '1000000000000' } : take))
 const suggested = (want: string, send: string): string =>
-  give && take ? suggestedLoan(want, [{ pool: give, amount: typed(send, give) ?? '0' }], take) : want
+  give && lender ? suggestedLoan(want, [{ pool: give, amount: typed(send, give) ?? '0' }], lender) : want
 function choose(side: 'give' | 'take', id: string) {
   const [from, other] = side === 'give' ? [give, take] : [take, give]
   const set = (at: 'give' | 'take', old: Pool | undefined, next: Pool | undefined) => {
@@ -74,7 +82,7 @@ function choose(side: 'give' | 'take', id: string) {
 
 /** All figures of the form. They are estimates until the node has previewed the actual message. */
 const f = $derived.by(() => {
-  if (!give || !take) return undefined
+  if (!give || !take || !lender) return undefined
   const collateral = typed(form.send, give) ?? '0'
   const borrowed = typed(form.want, take) ?? '0'
   const sendProblem = mistyped(form.send, give) || (Number(collateral) > 0 ? '' : 'Enter the amount of collateral.')
@@ -82,7 +90,7 @@ const f = $derived.by(() => {
   const pledge = [{ pool: give, amount: collateral }]
   const debt = [{ pool: take, amount: borrowed }]
   const h = health(pledge, debt)
-  const most = mostLoan(pledge, { ...take, cash: testnet.token ? '1000000000000' : take.cash })
+  const most = mostLoan(pledge, lender)
   const high = toUnits(take.price?.high ?? '0', 8)
   // The slider ends at the debt that could be liquidated at once.
   const end =
@@ -101,6 +109,8 @@ const f = $derived.by(() => {
     at: part(units),
     mostAt: part(toUnits(most, take.decimals)),
     over: units > toUnits(most, take.decimals),
+    /** The pool cannot lend the amount, whatever the collateral. */
+    illiquid: units > toUnits(available(lender), take.decimals),
     units,
     sold: soldBelow(pledge, debt),
   }
@@ -140,12 +150,16 @@ const rejection = $derived(f?.over || (lacks && /^(NO_LIQUIDITY|OUTFLOW_CAP)$/.t
 /** Why the loan cannot be reviewed yet. */
 const why = $derived.by(() => {
   if (f?.problem) return f.problem
-  if (f?.over) return 'Borrow less, or add collateral.'
+  if (f?.over) return f.illiquid ? 'Borrow less, or choose another asset.' : 'Borrow less, or add collateral.'
   if (!payee.address) return `${payee.problem ? 'Correct' : 'Enter'} the address that receives the loan.`
   if (!refundee.address) return `${refundee.problem ? 'Correct' : 'Enter'} the collateral return address.`
   if (rejection) return 'This loan would be rejected, for the reason shown above.'
   return ask ? '' : 'Waiting for a node to respond.'
 })
+
+/** The index of the first address that has not been entered. On a phone its field is out of view, so the main button leads there. */
+const blank = $derived(payee.problem || refundee.problem ? -1 : [payee, refundee].findIndex(field => !field.address))
+let addressFields = $state<HTMLElement>()
 
 function next() {
   if (!ask || !give || !take) return
@@ -168,11 +182,17 @@ function next() {
 
 <svelte:head><title>Borrow · Coffer</title></svelte:head>
 
-{#if give && take && f && !f.problem}
-  <h1>Borrow <b>{coins(f.borrowed, take, 'up')}</b> on {chainName(take.chain)} against <b>{coins(f.collateral, give, 'up')}</b>.</h1>
+{#if give && take}
+  <h1>Borrow <b>{ticker(take)}</b> against <b>{ticker(give)}</b>.</h1>
 {:else}
-  <h1>Borrow on one chain against <b class="wrap">collateral on another</b>.</h1>
+  <h1>Borrow against <b>your coins</b>.</h1>
 {/if}
+<p class="about">
+  Coffer lends across blockchains, from pools that several operators hold together.
+  {#if collateralAsset}
+    A loan arrives {depositWait(collateralAsset, depth(collateralAsset.id))} after you send the {ticker(collateralAsset)}.
+  {/if}
+</p>
 
 {#snippet note(id: string, text: string)}
   <div {id} aria-live="polite">
@@ -200,11 +220,9 @@ function next() {
           {/await}
         </section>
       {/if}
-      {#if give.id === 'btc'}
-        {#await later then m}
-          <m.LoanKind />
-        {/await}
-      {/if}
+      {#await later then m}
+        <m.LoanKind kind="simple" bitcoin={give.id === 'btc'} />
+      {/await}
       <form
         class="two form"
         onsubmit={e => {
@@ -275,29 +293,24 @@ function next() {
                 : ''}"
             >
           </div>
-          <p class="scale small"><a href="#/market">Compare markets</a><span>Max {amount(f.most, take)}</span></p>
+          <p class="scale small"><span>Max {amount(f.most, take)}</span></p>
           <div id="over" aria-live="polite">
             {#if f.over && !f.problem}
               <p class="says">
-                {Number(f.most) > 0
-                  ? `This exceeds the maximum by ${coins(toDecimal(f.units - toUnits(f.most, take.decimals), take.decimals), take, 'up')}.`
-                  : `You cannot borrow ${ticker(take)} now: the pool has no available liquidity, or the collateral is too small.`}
+                {#if f.illiquid}
+                  The pool can lend {Number(available(take)) > 0 ? `only ${coins(available(take), take)}` : `no ${ticker(take)}`} now.
+                {:else}
+                  This collateral allows at most {coins(f.most, take)}.
+                {/if}
               </p>
               {#if Number(f.most) > 0}
-                <button type="button" class="main" onclick={() => (form.want = editable(f.most, take))}>Use {amount(f.most, take)}</button>
+                <button type="button" onclick={() => (form.want = editable(f.most, take))}>Use {amount(f.most, take)}</button>
               {/if}
             {/if}
           </div>
         </div>
 
-        <aside class="part" aria-label="Loan overview">
-          {#await later then m}
-            <m.LoanOverview {give} {take} {quote} collateral={f.collateral} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
-            <m.Steps {give} {take} {returning} {unsigned} />
-          {/await}
-        </aside>
-
-        <div class="part">
+        <div class="part" bind:this={addressFields}>
           {#await later then m}
             <m.NoSigner chain={give.chain} />
             <m.Address
@@ -322,25 +335,44 @@ function next() {
             {/if}
           {/await}
         </div>
+        <aside class="part" aria-label="Loan overview">
+          {#await later then m}
+            <m.LoanOverview {give} {take} {quote} collateral={f.collateral} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
+            <m.Steps {give} {take} {returning} {unsigned} />
+            {#if give.id === 'btc'}
+              <m.EscrowElsewhere />
+            {/if}
+          {/await}
+        </aside>
+
         <div class="act">
-          {#if !f.problem}
+          {#if !f.problem && f.h.healthFactorShown}
             <p class="phone small">
-              Health factor {f.h.healthFactorShown ?? '–'}{f.sold && take.stable ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
+              Health factor <Rating shown={f.h.healthFactorShown} />
+              {f.sold && take.stable ? `· Liquidation price ${price(f.sold.price, 'up')}` : ''}
             </p>
           {/if}
-          <Submit label={unsigned ? 'Continue without a wallet' : 'Review loan'} {why} {unsigned} large />
+          {#if blank >= 0 && !f.problem && !f.over && (wallet.current || unsigned)}
+            <button type="button" class="main large" onclick={() => addressFields?.querySelectorAll('input')[blank]?.focus()}>
+              Enter your {ticker(blank === 0 ? take : give)} address
+            </button>
+          {:else}
+            <Submit label={unsigned ? 'Continue without a wallet' : 'Review loan'} {why} {unsigned} large />
+          {/if}
         </div>
       </form>
     {/if}
-    {#if wallet.current}
-      {#await import('./more.ts') then m}
-        <m.Open />
-      {/await}
-    {/if}
+    {#await import('./more.ts') then m}
+      <m.Open />
+    {/await}
   {/snippet}
 </Fresh>
 
 <style>
+.about {
+  margin-top: var(--s2);
+  color: var(--soft);
+}
 .sum {
   grid-template-columns: 1fr auto auto;
   align-items: center;

@@ -1,5 +1,5 @@
 <script lang="ts">
-// The cluster's status: reserves, operators, transfers, fault tolerance and operators' tasks. Each node is polled once a second.
+// The cluster's status: nodes, transfers, fault tolerance and operators' tasks. Each node is polled once a second.
 import { type Coffer, read, why } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
@@ -12,10 +12,8 @@ import { chainName, count, fromNode, plain, which } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
-import Holders from '../parts/Holders.svelte'
 import Icon from '../parts/Icon.svelte'
 import Prices from '../parts/Prices.svelte'
-import Reserves from '../parts/Reserves.svelte'
 import Treasuries from '../parts/Treasuries.svelte'
 
 type Status = Schemas['Status']
@@ -101,7 +99,7 @@ const hash = (b: Schemas['Ballot']) => (/^[0-9a-f]{8,}$/.test(b.hash) ? b.hash.s
 const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type “${b.proposal.kind}”`
 </script>
 
-<svelte:head><title>{gone.length > 0 ? `${names(gone.map(r => r.m.name))} offline` : 'Committee'} · Coffer</title></svelte:head>
+<svelte:head><title>{gone.length > 0 ? `${names(gone.map(r => r.m.name))} offline` : 'Status'} · Coffer</title></svelte:head>
 
 {#if best}
   <p class="ref">Reported by {best.name} · epoch {best.epoch} · {best.leader ? `leader ${best.leader}` : 'no leader'}</p>
@@ -145,26 +143,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       Funds are at risk: custody holds {coins(x.missing, coin, 'up')}{which(coin)} less than the ledger owes.
     </p>
   {/each}
-  <p class="says"><b>Coffer has not been audited.</b> See <a href="#/risk">what you can lose</a>.</p>
-  <Reserves custody={best.custody} />
-  <div class="two even">
-    <section class="part">
-      <header>
-        <h2>Operators</h2>
-        <small>Any {best.m} of {best.n} together can move the reserves</small>
-      </header>
-      <Holders members={rows.map(r => r.m)} />
-    </section>
-    {#if best.escrows?.guardians.length}
-      <section class="part">
-        <header>
-          <h2>Escrow guardians</h2>
-          <small>{best.escrows.quorum} of {best.escrows.guardians.length} must approve a liquidation</small>
-        </header>
-        <Holders guardians={best.escrows.guardians} />
-      </section>
-    {/if}
-  </div>
+  <p class="lead">The reserves and the operators’ contacts are on the <a href="#/safety">Safety page</a>.</p>
   <div class="facts">
     <p class="part"><b>{best.n - gone.length} of {best.n}</b><small>nodes online, {best.m} needed to sign</small></p>
     <p class="part">
@@ -229,7 +208,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
     </table>
   </section>
 {:else}
-  <h1>The <b>committee</b> jointly controls the funds.</h1>
+  <h1>Status</h1>
   <section class="part">
     {#if net.failed || (asked > 0 && asked === net.client?.nodes.length)}
       <p class="says" role="status">The nodes are not responding. This page retries every second.</p>

@@ -1,39 +1,50 @@
 <script lang="ts">
+import { summary as readSummary } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
-import { bps, coins, percent, rough, short, ticker } from '../lib/format.ts'
-import { idOf, readAccount } from '../lib/mine.svelte.ts'
+import { coins, percent, ticker, usd } from '../lib/format.ts'
+import { idOf } from '../lib/mine.svelte.ts'
+import { ownAccount } from '../lib/own-account.svelte.ts'
 import { type Rates, rates } from '../lib/rates.ts'
 import { seen } from '../lib/route.svelte.ts'
-import { balance, supplied } from '../lib/supplied.ts'
+import { balance } from '../lib/supplied.ts'
 import type { Pool } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, count, refusal, which } from '../lib/words.ts'
 import Chart from '../parts/Chart.svelte'
-import Coin from '../parts/Coin.svelte'
+import Claimables from '../parts/Claimables.svelte'
+import Earned from '../parts/Earned.svelte'
+import Entry from '../parts/Entry.svelte'
 import EscrowExposure from '../parts/EscrowExposure.svelte'
 import Fresh from '../parts/Fresh.svelte'
-import Happened from '../parts/Happened.svelte'
+import MarketTable from '../parts/MarketTable.svelte'
 import PayOut from '../parts/PayOut.svelte'
-import Proof from '../parts/Proof.svelte'
+import PendingTransfers from '../parts/PendingTransfers.svelte'
 import Slip from '../parts/Slip.svelte'
 import SupplyLimits from '../parts/SupplyLimits.svelte'
 
-const data = live(['markets'], async c => {
-  const signer = wallet.current?.signer
-  return { ...(await readAccount(c, idOf(c, signer))), signer }
+const data = ownAccount()
+/** The account's ID travels with its summary, so that one wallet never sees the earnings of another. */
+const history = live([], async c => {
+  const id = await idOf(c, wallet.current?.signer)
+  return id ? { id, summary: await readSummary(c, id) } : undefined
 })
 $effect(() => {
   void wallet.current
-  untrack(() => data.refresh())
+  untrack(() => history.refresh())
 })
+const summary = $derived(!history.failed && history.value?.id === data.value?.id ? history.value?.summary : undefined)
 
 const panel = draft('earn', { chosen: '', doing: 'deposit' })
 const { chosen, doing } = $derived(panel)
 const pool = $derived(data.value?.pools.find(p => p.id === chosen))
-const positions = $derived(data.value?.account?.health.positions.filter(p => Number(p.supplied) > 0) ?? [])
-const best = $derived([...positions].sort((a, b) => Number(b.suppliedValue) - Number(a.suppliedValue))[0])
+const positions = $derived(
+  (data.value?.account?.health.positions ?? [])
+    .filter(p => Number(p.supplied) > 0)
+    .sort((a, b) => Number(b.suppliedValue) - Number(a.suppliedValue)),
+)
+const best = $derived(positions[0])
 const position = $derived(data.value?.account?.health.positions.find(p => p.pool === chosen))
 const blocked = $derived(pool?.blocks.find(b => b.operation === (doing === 'deposit' ? 'supply' : 'withdraw')))
 
@@ -94,8 +105,7 @@ function open() {
         {:else if doing === 'deposit'}
           <Slip c={v.c} account={v.id} pool={pool.id} purpose="supply" least={pool.minDeposit} fee={pool.depositFee} gift={gift(pool)} />
           <p class="small">
-            You can reuse this address. Supplied assets are lent to borrowers. If you borrow, they are also your collateral and can be
-            liquidated.
+            You can reuse this address. Your supply is lent to borrowers. It secures only what you borrow against it, and no simple loan.
           </p>
           <EscrowExposure pool={pool.id} />
         {:else}
@@ -109,104 +119,36 @@ function open() {
       </section>
     {/if}
     {#if v.account}
-      <div class="two even">
-        <section class="part">
-          <header>
-            <h2>Your account</h2>
-            <a href="#/account" class="small">{short(v.id)}</a>
-          </header>
-          {#if positions.length > 0}
-            <dl class="rows">
-              {#each positions as p (p.pool)}
-                <dt><Coin symbol={ticker(p)} chain={v.c.assets[p.pool]?.chain ?? ''} /></dt>
-                <dd class="position">
-                  <span>{balance(p.supplied, p)}<small>{percent(p.supplyApy)} APY</small></span>
-                  <button
-                    type="button"
-                    aria-label="Withdraw {ticker(p)} on {chainName(v.c.assets[p.pool]?.chain ?? '')}"
-                    onclick={() => choose(p.pool, 'withdraw')}
-                  >
+      {const holdings = $derived([{ account: v.account, activities: v.activities }])}
+      <PendingTransfers c={v.c} pools={v.pools} {holdings} />
+      <Claimables c={v.c} pools={v.pools} {holdings} />
+      {#if positions.length > 0}
+        <div class="two even">
+          <section class="part">
+            <h2>Your supply</h2>
+            {#each positions as p (p.pool)}
+              {const chain = $derived(v.c.assets[p.pool]?.chain ?? '')}
+              <Entry>
+                <p><strong>{balance(p.supplied, p)}</strong>{which(p)} · {usd(p.suppliedValue)} · {percent(p.supplyApy)} APY</p>
+                <Earned {summary} position={p} />
+                <p><SupplyLimits health={v.account.health} pool={v.pools.find(x => x.id === p.pool)} /></p>
+                {#snippet action()}
+                  <button type="button" aria-label="Withdraw {ticker(p)} on {chainName(chain)}" onclick={() => choose(p.pool, 'withdraw')}>
                     Withdraw
                   </button>
-                  <SupplyLimits health={v.account.health} pool={v.pools.find(x => x.id === p.pool)} />
-                </dd>
-              {/each}
-            </dl>
-          {:else}
-            <p>Your account is open. Choose an asset below to get its deposit address.</p>
-          {/if}
-          <Proof c={v.c} id={v.id} />
-        </section>
-        <div>
+                {/snippet}
+              </Entry>
+            {/each}
+          </section>
           {#if drawn && past?.of[drawn.id]}
             <section class="part">
-              <header>
-                <h2>{ticker(drawn)}{which(drawn)}, last {past.over}</h2>
-                <small>Interest rate history</small>
-              </header>
+              <h2>{ticker(drawn)}{which(drawn)} rates, last {past.over}</h2>
               <Chart pool={drawn} rates={past} />
             </section>
           {/if}
-          <section class="part">
-            <h2>Activity</h2>
-            <Happened rows={v.activities.slice(0, 8)} />
-          </section>
         </div>
-      </div>
+      {/if}
     {/if}
-    <section class="part">
-      <header>
-        <h2>Assets to supply</h2>
-        <small>Withdrawals are limited to a pool’s available liquidity</small>
-      </header>
-      <table>
-        <thead>
-          <tr>
-            <th>Asset</th>
-            <th class="n desk">Total supplied</th>
-            <th class="n desk">Utilization</th>
-            <th class="n roomy">Available liquidity</th>
-            <th class="n roomy">First-loss cover</th>
-            <th class="n">Supply APY</th>
-            <th><span class="out">Actions</span></th>
-          </tr>
-        </thead>
-        <tbody>
-          {#each v.pools as p (p.id)}
-            <tr>
-              <th>
-                <Coin symbol={ticker(p)} chain={p.chain} />
-                {#if Number(p.deficit) > 0}
-                  <small>Deficit: {coins(p.deficit, p, 'up')}</small>
-                {/if}
-              </th>
-              <td class="n desk">{rough(supplied(p.supplied, p), p)}</td>
-              <td class="n desk">{percent(p.utilisation, 'down', 1)}</td>
-              <td class="n roomy">{rough(p.cash, p)}</td>
-              <td class="n roomy">{bps(p.coverBps, 'down')}</td>
-              <td class="n"><strong>{percent(p.supplyApy)}</strong></td>
-              <td class="n">
-                <button type="button" aria-label="Supply {ticker(p)} on {chainName(p.chain)}" onclick={() => choose(p.id, 'deposit')}>
-                  Supply
-                </button>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </section>
+    <MarketTable pools={v.pools} onsupply={id => choose(id, 'deposit')} />
   {/snippet}
 </Fresh>
-
-<style>
-.position {
-  display: flex;
-  flex-wrap: wrap;
-  justify-content: end;
-  align-items: center;
-  gap: var(--s1) var(--s3);
-}
-p + .does {
-  margin-top: var(--s3);
-}
-</style>

@@ -3,35 +3,32 @@ import { account, activities, pools as readPools, summary as readSummary } from 
 import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
-import { live, net } from '../lib/cluster.svelte.ts'
+import { live } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
-import { liveDepth } from '../lib/finality.svelte.ts'
-import { clock, coins, price, short, ticker, when } from '../lib/format.ts'
-import { deposits, title } from '../lib/journey.ts'
-import { loanPage } from '../lib/loan.ts'
+import { coins, price, short, ticker, when } from '../lib/format.ts'
+import { title } from '../lib/journey.ts'
+import { type LoanPage, loanPage, nextStep } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
-import { depth } from '../lib/position.ts'
+import { isRemembered } from '../lib/receipts.svelte.ts'
 import { route } from '../lib/route.svelte.ts'
 import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import { verifiedPage } from '../lib/unsigned.ts'
-import { usualWait } from '../lib/wait.ts'
 import { refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Leftovers from '../parts/Leftovers.svelte'
 import Line from '../parts/Line.svelte'
 import LoanBalances from '../parts/LoanBalances.svelte'
+import LoanDeposit from '../parts/LoanDeposit.svelte'
 import LoanHalt from '../parts/LoanHalt.svelte'
 import LoanHeadline from '../parts/LoanHeadline.svelte'
 import LoanReturn from '../parts/LoanReturn.svelte'
 import LoanSales from '../parts/LoanSales.svelte'
 import LoanTerms from '../parts/LoanTerms.svelte'
-import LowHealth from '../parts/LowHealth.svelte'
 import Manage from '../parts/Manage.svelte'
 import PriceChart from '../parts/PriceChart.svelte'
 import Remainder from '../parts/Remainder.svelte'
 import SaveReceipt from '../parts/SaveReceipt.svelte'
-import Slip from '../parts/Slip.svelte'
 import ThresholdCut from '../parts/ThresholdCut.svelte'
 import Transfers from '../parts/Transfers.svelte'
 import UnsignedReturn from '../parts/UnsignedReturn.svelte'
@@ -57,7 +54,7 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
 // Nodes of earlier releases have no summary, and the loan must stay manageable without it.
 const summaryReading = live([`account:${id}`], c => readSummary(c, id))
 const summary = $derived(summaryReading.failed ? undefined : summaryReading.value)
-const usualDepth = liveDepth()
+const remembered = $derived(receipt !== undefined && isRemembered(receipt))
 let confirmed: Terms | undefined
 const terms = live([], async c => (confirmed ??= receipt ? undefined : await agreedTerms(c, id)))
 // The page leaves a node that contradicts the terms, and takes its next reading from another.
@@ -80,19 +77,29 @@ const tab = $derived.by(() => {
   if (!view.runs) return view.ending ?? 'Expired'
   if (view.liquidated) return Number(view.kept) > 0 ? 'Partly liquidated' : 'Liquidated'
   if (view.unpaid) return 'Not paid out'
-  return view.paid ? `Paid: ${coins(view.loan.amount, view.take)}` : title(view.stops)
+  return view.paid ? `Paid out: ${coins(view.loan.amount, view.take)}` : title(view.stops)
 })
 </script>
 
 <svelte:head><title>{tab} · Coffer</title></svelte:head>
 
-{#snippet links()}
-  <p class="small help">
-    <a href="#/account/{id}">All activity and account settings</a>
-    {#if view?.loan.outflow}
-      <a href="#/payout/{view.loan.outflow}">Payout {view.loan.outflow}</a>
+{#snippet progress(view: LoanPage)}
+  <section class="part" aria-label="Progress">
+    <Line stops={view.stops} />
+    {#if view.waits && !view.missing && view.loan.waits && view.loan.status !== 'confirming'}
+      <p class="says">
+        The loan cannot be granted yet. {refusal(view.loan.waits)} If it is not granted by {when(view.loan.until)}, your collateral is
+        returned.
+      </p>
     {/if}
-  </p>
+  </section>
+{/snippet}
+
+<!-- It precedes every way to pay a loan that may be a stranger's. -->
+{#snippet check({ c }: LoanPage)}
+  {#if receipt && !remembered}
+    <UnsignedTerms {c} terms={receipt.terms} warn />
+  {/if}
 {/snippet}
 
 {#if !data.value}
@@ -112,117 +119,104 @@ const tab = $derived.by(() => {
         <a class="button" href="#/account/{v.account.id}">View account</a>
       </section>
     {:else}
-      <p class="ref">Loan {short(id)}{view.missing ? '' : ` · updated at ${clock(data.at)} from ${net.node}`}</p>
+      {const next = $derived(nextStep(view))}
+      {const manageable = $derived(view.runs && !view.waits && (!view.remainder || view.remainder.waits))}
+      <p class="ref">Simple loan {short(id)}</p>
       <LoanHeadline {view} asked={transfer !== undefined} />
-
-      <LowHealth shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
-      {#if view.runs && !view.missing}
-        <section class="part two even">
-          <div>
-            <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
-            {#if view.soldAbove}
-              <p>The loan can also be liquidated if {ticker(view.take)} is above <b>{price(view.soldAbove)}</b>.</p>
-            {/if}
-            {#if view.waits}
-              <p class="small">These figures are estimates until the loan is granted.</p>
-            {/if}
-          </div>
-          {#if !view.waits}
-            {const above = $derived(view.give.stable ? view.soldAbove : undefined)}
-            <div><PriceChart c={v.c} pool={above ? view.take : view.give} liquidationPrice={above ?? view.sold?.price} /></div>
-          {/if}
-        </section>
-      {/if}
-      <ThresholdCut after={v.account.health.afterCuts} pools={view.pools} />
-      <LoanHalt {view} />
-
-      {#if view.runs && !view.paid && !view.unpaid && (!view.missing || unseen)}
-        <section class="part">
-          <header>
-            <h2>Progress</h2>
-            <small>{view.waits && !view.missing ? `Terms valid until ${when(view.loan.until)}` : ''}</small>
-          </header>
-          <Line stops={view.stops} flat />
-        </section>
-      {/if}
-
       <div class="two form">
         <div>
-          <LoanSales sales={summary?.sales ?? []} pools={v.pools} />
-          {#if receipt}
-            <UnsignedTerms c={v.c} terms={receipt.terms} stage={view.waits ? 'unfunded' : view.runs ? 'active' : 'ended'} />
-            {#if view.waits}
+          {#if next === 'wait'}
+            <LoanHalt {view} />
+          {:else if next === 'warnings'}
+            {@render progress(view)}
+            <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} main />
+          {/if}
+          {#if view.missing}
+            {#if receipt && remembered}
               <SaveReceipt c={v.c} {receipt} />
             {/if}
-          {/if}
-          <Transfers c={v.c} account={id} activities={v.activities} />
-          {#if view.missing}
-            {const quote = $derived(view.loan.deposit)}
-            {const earlier = $derived(deposits(view)[0])}
-            <section class="part">
-              <header>
-                <h2>{transfer ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
-                {#if quote && Number(quote.fee) > 0 && Date.parse(quote.validUntil) < Date.parse(view.loan.until)}
-                  <small>Includes fees until {when(quote.validUntil)}</small>
-                {:else}
-                  <small>Deadline: {when(view.loan.until)}</small>
-                {/if}
-              </header>
-              {#if addresses}
-                <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} />
-                <p class="small">Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : usualDepth(view.give.id))}.</p>
-              {:else}
-                <p class="says" role="status">The deposit address appears once enough nodes confirm the terms of this loan.</p>
-              {/if}
-            </section>
+            <Transfers c={v.c} account={id} activities={v.activities} />
+            {@render check(view)}
+            <LoanDeposit {view} confirmed={addresses !== undefined} asked={transfer !== undefined} invite={next !== 'wait'} />
+          {:else if view.remainder}
+            <Remainder {view} waits={view.remainder.waits} />
           {:else if receipt && !view.runs}
             <UnsignedReturn {view} />
-          {:else if view.loan.waits && view.loan.status !== 'confirming'}
-            <section class="part">
-              <h2>{view.waits ? 'The loan cannot be granted yet' : 'The collateral cannot be returned yet'}</h2>
-              <p class="says">{refusal(view.loan.waits)}</p>
-            </section>
-          {/if}
-          {#if view.remainder}
-            <Remainder {view} waits={view.remainder.waits} />
-          {/if}
-          {#if view.ending && !receipt}
+          {:else if view.ending}
             <LoanReturn {view} />
-          {:else if view.loan.phase === 'GRANTED' && (!view.remainder || view.remainder.waits)}
-            <Manage c={v.c} account={v.account} activities={v.activities} pools={v.pools} />
+          {:else if view.loan.waits && !view.waits && view.loan.status !== 'confirming'}
+            <p class="says">The collateral cannot be returned yet. {refusal(view.loan.waits)}</p>
           {/if}
+          {#if manageable}
+            <Manage c={v.c} account={v.account} activities={v.activities} pools={v.pools} main={next === 'manage'}>
+              <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
+              {#if view.soldAbove}
+                <p>The loan can also be liquidated if {ticker(view.take)} is above <b>{price(view.soldAbove)}</b>.</p>
+              {/if}
+              {@render check(view)}
+            </Manage>
+          {:else if next === 'track' || next === 'borrow'}
+            <p class="does next">
+              {#if view.back?.outflow}
+                <a class={['button', { main: next === 'track' }]} href="#/payout/{view.back.outflow}">Track the return</a>
+              {/if}
+              <a class={['button', { main: next === 'borrow' }]} href="#/">Take a new loan</a>
+            </p>
+          {/if}
+          {#if next === 'manage' && !view.paid && !view.unpaid}
+            {@render progress(view)}
+          {/if}
+          <ThresholdCut after={v.account.health.afterCuts} pools={view.pools} />
+          {#if next !== 'wait'}
+            <LoanHalt {view} />
+          {/if}
+          {#if !view.missing}
+            <Transfers c={v.c} account={id} activities={v.activities} />
+          {/if}
+          <LoanSales sales={summary?.sales ?? []} pools={v.pools} />
           <Leftovers account={v.account} activities={v.activities} pools={v.pools} />
         </div>
         <aside>
-          {#if view.missing}
-            <LoanTerms {view}>
-              <p class="small">
-                Any excess adds to your collateral. If the loan is not granted by {when(view.loan.until)}, your collateral is returned.
-              </p>
-              <Warnings c={v.c} account={id} shown={null} />
-              {@render links()}
-            </LoanTerms>
-          {:else}
-            {#if summary && !view.waits}
-              <LoanBalances {summary} pools={v.pools} borrowed={view.take.id} />
-            {/if}
-            {#if view.runs}
-              <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} />
+          {#if view.waits}
+            <LoanTerms {view} unsigned={receipt?.terms} />
+          {:else if view.runs}
+            {const above = $derived(view.give.stable ? view.soldAbove : undefined)}
+            <div class="part"><PriceChart c={v.c} pool={above ? view.take : view.give} liquidationPrice={above ?? view.sold?.price} /></div>
+            {#if next !== 'warnings'}
+              <Warnings c={v.c} account={id} shown={view.health} />
             {/if}
           {/if}
+          {#if summary && !view.waits}
+            <LoanBalances {summary} pools={v.pools} borrowed={view.take.id} />
+          {/if}
         </aside>
-        {#if !view.missing}
-          <div>
-            {#if view.runs || !receipt}
-              <LoanTerms {view} />
+        <div>
+          {#if receipt && !(remembered && view.missing)}
+            <SaveReceipt c={v.c} {receipt} />
+          {/if}
+          {#if !view.waits && (view.runs || !receipt)}
+            <LoanTerms {view} />
+          {/if}
+          {#if receipt && (remembered || !(view.missing || manageable))}
+            <section class="part">
+              <h2>Addresses</h2>
+              <UnsignedTerms c={v.c} terms={receipt.terms} />
+            </section>
+          {/if}
+          <p class="small help">
+            <a href="#/account/{id}">Activity and settings</a>
+            {#if view.loan.outflow}
+              <a href="#/payout/{view.loan.outflow}">Payout {view.loan.outflow}</a>
             {/if}
-            {#if receipt && !view.waits}
-              <SaveReceipt c={v.c} {receipt} />
-            {/if}
-            {@render links()}
-          </div>
-        {/if}
+          </p>
+        </div>
       </div>
     {/if}
   {/snippet}
 </Fresh>
+
+<style>
+.next {
+  margin-top: var(--s3);
+}
+</style>

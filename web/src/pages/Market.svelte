@@ -2,6 +2,7 @@
 // One pool: its totals, rates, collateral parameters and limits.
 import type { Pool } from 'coffer-sdk'
 import { pools } from '../lib/cluster.svelte.ts'
+import { draft } from '../lib/draft.svelte.ts'
 import { bps, coins, percent, price, rough, span, ticker } from '../lib/format.ts'
 import { available, worth } from '../lib/markets.ts'
 import { route } from '../lib/route.svelte.ts'
@@ -58,8 +59,10 @@ const operations = { supply: 'Supplying', withdraw: 'Withdrawing', borrow: 'Borr
         Both rates are variable.
       </p>
       <p class="does">
-        <a class="button main" href="#/earn">Supply</a><a class="button" href="#/">Borrow</a
-        ><a class="button" href="#/market">All markets</a>
+        <a class="button main" href="#/earn" onclick={() => Object.assign(draft('earn', {}), { chosen: pool.id, doing: 'deposit' })}
+          >Supply</a
+        >
+        <a class="button" href="#/">Borrow</a>
       </p>
       {#each pool.blocks as b (b.operation)}
         <p class="says">{operations[b.operation]} is unavailable. {refusal(b.code)}</p>
@@ -105,7 +108,7 @@ const operations = { supply: 'Supplying', withdraw: 'Withdrawing', borrow: 'Borr
             <dt>Reserve factor<small>The share of interest that goes to the treasury</small></dt>
             <dd>{bps(pool.reserveFactorBps)}</dd>
             <dt>
-              First-loss cover<small>The share of deposits that is <a href="#/risk">covered against bad debt</a></small>
+              First-loss cover<small>The share of deposits that is <a href="#/safety">covered against bad debt</a></small>
             </dt>
             <dd>{bps(pool.coverBps, 'down')}</dd>
           </dl>
@@ -137,9 +140,6 @@ h1 :global(svg) {
   width: 0.9em;
   height: 0.9em;
   vertical-align: -0.1em;
-}
-.lead + .does {
-  margin-top: var(--s3);
 }
 dd {
   min-width: 6.5rem;

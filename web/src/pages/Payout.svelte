@@ -1,6 +1,4 @@
 <script lang="ts">
-import { familyOf } from 'coffer-sdk/networks.ts'
-import { utxoChains } from 'coffer-sdk/utxo.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bare, coins, span, thousands, when } from '../lib/format.ts'
 import { payout, title } from '../lib/journey.ts'
@@ -23,13 +21,6 @@ const valid = /^\d{1,15}$/.test(route.id)
 const data = valid ? live([`outflow:${id}`, 'sessions'], c => readPayout(c, id)) : undefined
 const stops = $derived(data?.value ? payout(data.value.o, data.value.w, data.value.left) : [])
 const ended = (o: Schemas['OutflowDetail']) => o.paid || o.state === 'REFUNDED'
-/** Why at most one attempt can pay, by chain. */
-const anchors: Record<string, string> = {
-  ...Object.fromEntries(utxoChains.map(({ name }) => [name, 'spends the same coin'])),
-  eth: 'uses the same nonce',
-  sol: 'allocates the same marker account',
-  icp: 'has the same timestamp and memo',
-}
 </script>
 
 <svelte:head><title>{title(stops) || 'Transfer'} · Coffer</title></svelte:head>
@@ -65,7 +56,7 @@ const anchors: Record<string, string> = {
               account.
               {#if o.state === 'REFUNDED'}
                 A payout is refunded if your account cannot cover that share or the pool has a deficit, and you can then request a new one.
-                A loan without a signature repeats its returns automatically.
+                An unsigned loan repeats its returns automatically.
               {/if}
             </p>
           {/if}
@@ -102,6 +93,9 @@ const anchors: Record<string, string> = {
               {/if}
             </dd>
           </dl>
+          {#if w.next}
+            <p class="small">Next step if it is still waiting at {when(w.next.at)}: {w.next.what}.</p>
+          {/if}
           {#if o.state === 'QUEUED' && o.account && !back && wallet.current}
             <p class="does">
               <button
@@ -118,24 +112,6 @@ const anchors: Record<string, string> = {
             </p>
           {/if}
         </section>
-        <aside class="part">
-          <details open>
-            <summary><b>Why it cannot be paid twice</b></summary>
-            <p class="small">
-              {#if o.attempts.length > 1}
-                This is attempt {o.attempts.length}.
-              {/if}
-              Every attempt {anchors[familyOf(o.chain, asset?.caip2 ?? '') ?? ''] ?? 'uses the same anchor'}, so
-              {chainName(o.chain)} accepts at most one of them.
-              {#if o.anchor}
-                <code>{o.anchor}</code>
-              {/if}
-            </p>
-          </details>
-          {#if w.next}
-            <p class="small">Next step if it is still waiting at {when(w.next.at)}: {w.next.what}.</p>
-          {/if}
-        </aside>
       </div>
     {/snippet}
   </Fresh>

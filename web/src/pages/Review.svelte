@@ -7,12 +7,14 @@ import { discard, draft } from '../lib/draft.svelte.ts'
 import { type LoanRisk, needsConsent, riskOf } from '../lib/loan-risk.ts'
 import { livePayee } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
+import { setRemembered } from '../lib/receipts.svelte.ts'
 import type { LoanAsk } from '../lib/try.ts'
 import { assetName, receiptPage } from '../lib/unsigned.ts'
 import { failure, fromNode } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
 import Outcome from '../parts/Outcome.svelte'
 import RiskConsent from '../parts/RiskConsent.svelte'
+import UnsignedLimits from '../parts/UnsignedLimits.svelte'
 import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 
 const { review } = draft('borrow', { review: '' })
@@ -48,14 +50,15 @@ const why = $derived.by(() => {
 
 async function open() {
   if (!c || !receipt) return
-  const page = receiptPage(receipt) // The quote may be renewed meanwhile, with another salt.
+  const opened = receipt // The quote may be renewed meanwhile, with another salt.
   busy = true
   failed = ''
   try {
-    await openUnsignedLoan(c, receipt, { allowDoubtfulPayee: consents })
+    await openUnsignedLoan(c, opened, { allowDoubtfulPayee: consents })
+    setRemembered(opened, true) // The loan's page says whether this has worked.
     discard('borrow')
     discard('borrow addresses')
-    location.replace(page)
+    location.replace(receiptPage(opened))
   } catch (error) {
     failed = failure(error)
     busy = false
@@ -65,11 +68,13 @@ async function open() {
 
 <svelte:head><title>Review · Coffer</title></svelte:head>
 
-<h1>Review your loan. It needs <b>no signature</b>.</h1>
+<h1>Review your <b>loan</b>.</h1>
 {#if c && ask}
-  <div class="two">
-    <!-- The warnings for an unfunded loan follow on the next page, above the deposit address. -->
-    <UnsignedTerms {c} terms={receipt?.terms ?? ask} stage="active" />
+  <div class="two review">
+    <section class="part">
+      <UnsignedTerms {c} terms={receipt?.terms ?? ask} />
+      <UnsignedLimits terms={receipt?.terms ?? ask} />
+    </section>
     <aside class="part">
       {#if ask.feeOnTop}
         <Address
@@ -79,7 +84,6 @@ async function open() {
           note="This loan pays an invoice. Without your own address, whatever you repay beyond the debt is not returned automatically."
         />
       {/if}
-      <h2>What you get</h2>
       {#if problem || failed}
         <p class="says" role="alert">{problem || failed}</p>
       {/if}

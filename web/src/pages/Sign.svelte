@@ -4,7 +4,7 @@ import { type Ask, type Coffer, CofferError, type Prepared, pools, preview, type
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
 import { bare, coins, short, span, when } from '../lib/format.ts'
-import { isRisky, type LoanRisk, needsConsent, riskOf } from '../lib/loan-risk.ts'
+import { type LoanRisk, needsConsent, riskOf } from '../lib/loan-risk.ts'
 import { type Quote, quote } from '../lib/quote.ts'
 import type { Wallet } from '../lib/types.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
@@ -206,39 +206,21 @@ async function go() {
     </div>
   </section>
 {:else}
-  <h1>Review and sign: <b class="wrap">{asked.says}</b>.</h1>
-  <div class="two">
+  <h1 class="long">Review and sign: <b class="wrap">{asked.says}</b>.</h1>
+  <div class="two even review">
     <section class="part">
-      <header>
-        <h2>Message to sign</h2>
-        <small>{external && !step ? 'Choose Sign before you copy it, because that renews it' : 'Your wallet must show the same'}</small>
-      </header>
-      {#if prepared}
-        <pre class="text">{prepared.text}</pre>
-        {#if asked.says.includes('ckUSDC')}
-          <p class="small">The message refers to ckUSDC as USDC.</p>
-        {/if}
-      {:else if !failed}
-        <div class="late" aria-busy="true"><i class="ghost a"></i><i class="ghost b"></i><i class="ghost a"></i></div>
-      {/if}
-    </section>
-    <aside class="part">
       {#if fillsGap}
         <p class="says" role="status">
           A node gave your earlier attempt a nonce that is not due yet. Sign this Cancel message first, which moves no coins. Your request
           follows.
         </p>
       {:else if quoted && code === 'OK'}
-        <h2>What changes</h2>
-        <Outcome quote={quoted} />
+        <Outcome quote={quoted} addresses />
         {#if risk}
           <RiskConsent {risk} bind:accepted={acceptedRisk} />
         {/if}
       {/if}
       <p class="small ways">
-        {#if code === 'OK' && !(risk && isRisky(risk.lowest))}
-          Would succeed.
-        {/if}
         Signer: {signer?.name ?? 'not connected'}{asked.also ? `, and then ${asked.also.name} (${short(bare(asked.also.signer))})` : ''}.
       </p>
       {#if refused}
@@ -308,6 +290,20 @@ async function go() {
           >Back</a
         >
       </p>
+    </section>
+    <aside class="part">
+      <header>
+        <h2>Message to sign</h2>
+        <small>{external && !step ? 'Choose Sign before you copy it, because that renews it' : 'Your wallet must show the same'}</small>
+      </header>
+      {#if prepared}
+        <pre class="text">{prepared.text}</pre>
+        {#if asked.says.includes('ckUSDC')}
+          <p class="small">The message refers to ckUSDC as USDC.</p>
+        {/if}
+      {:else if !failed}
+        <div class="late" aria-busy="true"><i class="ghost a"></i><i class="ghost b"></i><i class="ghost a"></i></div>
+      {/if}
     </aside>
   </div>
 {/if}

@@ -1,5 +1,6 @@
 /** The parts of the Borrow page that are loaded right after its amount fields. */
 export { default as Address } from '../parts/Address.svelte'
+export { default as EscrowElsewhere } from '../parts/EscrowElsewhere.svelte'
 export { default as LoanKind } from '../parts/LoanKind.svelte'
 export { default as LoanOverview } from '../parts/LoanOverview.svelte'
 export { default as MonthlyCost } from '../parts/MonthlyCost.svelte'

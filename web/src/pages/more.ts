@@ -9,6 +9,7 @@ import Payout from './Payout.svelte'
 import Receipt from './Receipt.svelte'
 import Review from './Review.svelte'
 import Sign from './Sign.svelte'
+import SupplyLoan from './SupplyLoan.svelte'
 
 export { search } from '../lib/search.ts'
 export { default as Connect } from '../parts/Connect.svelte'
@@ -28,5 +29,8 @@ export const pages = {
   return: OnDemand,
   review: Review,
   risk: OnDemand,
+  safety: OnDemand,
   sign: Sign,
+  status: OnDemand,
+  'supply-loan': SupplyLoan,
 }

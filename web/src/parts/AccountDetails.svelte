@@ -1,6 +1,6 @@
 <script lang="ts">
 // One account in full: its positions, offers, activity and security settings.
-import { accountOf, type Coffer, read } from 'coffer-sdk'
+import { accountOf, type Coffer, read, summary as readSummary } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
 import { openPanels } from '../lib/draft.svelte.ts'
 import { bps, coins, percent, ticker, usd } from '../lib/format.ts'
@@ -9,10 +9,10 @@ import { type Holding, hasDebt } from '../lib/portfolio.ts'
 import { balance } from '../lib/supplied.ts'
 import type { Pool } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { choice } from '../lib/words.ts'
+import BorrowForm from './BorrowForm.svelte'
 import Coin from './Coin.svelte'
+import Earned from './Earned.svelte'
 import Happened from './Happened.svelte'
-import Manage from './Manage.svelte'
 import PositionForm, { type PositionAction } from './PositionForm.svelte'
 import Proof from './Proof.svelte'
 import Security from './Security.svelte'
@@ -24,15 +24,17 @@ const { c, pools, holding }: { c: Coffer; pools: Pool[]; holding: Holding } = $p
 
 const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
 const account = $derived(holding.account)
+const summary = live([], c => readSummary(c, account.id))
 const health = $derived(account.health)
 const signer = $derived(wallet.current?.signer ?? '')
 const own = $derived(account.controllers.includes(signer))
 /** Deposits to an unsigned loan are offered only on its own page, beneath the addresses that it pays. */
 const unsigned = $derived(Boolean(account.loan?.receipt))
+const indebted = $derived(hasDebt(account))
 const held = $derived(health.positions.filter(p => Number(p.supplied) > 0 || Number(p.owed) > 0))
-const borrowable = $derived(pools.filter(pool => health.positions.some(p => p.pool === pool.id && Number(p.maxBorrow) > 0)))
 const panel = $derived(`positions ${account.id}`)
 const doing = $derived(openPanels[panel]?.split(' ') as [PositionAction, pool: string] | undefined)
+const borrowing = $derived(openPanels[`borrow ${account.id}`] !== undefined)
 const pool = $derived(pools.find(p => p.id === doing?.[1]))
 
 const back = () => '#/account'
@@ -50,19 +52,14 @@ const repayFromSupply = (pool: string) =>
 {/snippet}
 
 <section class="part">
-  <header>
-    <h2>Positions</h2>
-    <small
-      >{health.healthFactorShown
-        ? `Health factor ${healthOf(health, pools)} · LTV ${bps(health.ltvBps ?? 0)} (max ${bps(health.maxLtvBps, 'down')})`
-        : ''}</small
-    >
-  </header>
-  <p class="small anywhere">Account {account.id}</p>
+  <h2>{indebted ? 'Supply and debt' : 'Supply'}</h2>
+  <p class="small anywhere">
+    Account {account.id}{health.ltvBps ? ` · LTV ${bps(health.ltvBps)} (max ${bps(health.maxLtvBps, 'down')})` : ''}
+  </p>
   {#if account.controllers.length === 0}
     <p class="says">
-      This account received coins after it was removed. The wallet that opened it must open it again to move them. If it was a loan without
-      a wallet, open the link in its receipt instead.
+      This account received coins after it was removed. The wallet that opened it must open it again to move them. If it was an unsigned
+      loan, open the link in its receipt instead.
     </p>
     {#if signer && accountOf(c, signer) === account.id}
       <p class="does"><button type="button" class="main" onclick={reopen}>Open the account again</button></p>
@@ -74,12 +71,14 @@ const repayFromSupply = (pool: string) =>
       <a class="button main" href="#/earn">Supply</a>
     {/if}
   {:else}
-    <table class="tall">
+    <table class={['tall', { indebted }]}>
       <thead>
         <tr>
           <th>Asset</th>
           <th class="n">Supplied</th>
-          <th class="n">Borrowed</th>
+          {#if indebted}
+            <th class="n">Borrowed</th>
+          {/if}
           <th><span class="out">Actions</span></th>
         </tr>
       </thead>
@@ -91,15 +90,18 @@ const repayFromSupply = (pool: string) =>
               {balance(p.supplied, p)}
               {#if Number(p.supplied) > 0}
                 <small>{usd(p.suppliedValue)} · {percent(p.supplyApy)} APY</small>
+                <Earned summary={summary.failed ? undefined : summary.value} position={p} />
                 <SupplyLimits {health} pool={pools.find(x => x.id === p.pool)} />
               {/if}
             </td>
-            <td class="n">
-              {coins(p.owed, p, 'up')}
-              {#if Number(p.owed) > 0}
-                <small>{usd(p.owedValue, 'up')} · {percent(p.borrowApy, 'up')} {account.escrow?.fixedRateBps ? 'fixed' : 'APY'}</small>
-              {/if}
-            </td>
+            {#if indebted}
+              <td class="n">
+                {coins(p.owed, p, 'up')}
+                {#if Number(p.owed) > 0}
+                  <small>{usd(p.owedValue, 'up')} · {percent(p.borrowApy, 'up')} {account.escrow?.fixedRateBps ? 'fixed' : 'APY'}</small>
+                {/if}
+              </td>
+            {/if}
             <td class="n">
               {#if own && Number(p.supplied) > 0}
                 {#if !unsigned}
@@ -116,15 +118,16 @@ const repayFromSupply = (pool: string) =>
       </tbody>
     </table>
   {/if}
-  {#if own && Number(health.borrowableValue) > 0}
-    <p class="does">
-      {#each borrowable as p (p.id)}
-        {@render opener('Borrow', p.id, `Borrow ${choice(p, pools)}`)}
-      {/each}
-    </p>
-  {/if}
   {#if own && doing && pool}
     <PositionForm {c} {account} {pool} action={doing[0]} close={() => (openPanels[panel] = undefined)} />
+  {/if}
+  {#if own && Number(health.borrowableValue) > 0 && !account.escrow}
+    <details class="more" bind:open={() => borrowing, on => (openPanels[`borrow ${account.id}`] = on ? 'open' : undefined)}>
+      <summary>Borrow against this supply</summary>
+      {#if borrowing}
+        <BorrowForm {account} {pools} />
+      {/if}
+    </details>
   {/if}
   <Proof {c} id={account.id} />
 </section>
@@ -137,10 +140,8 @@ const repayFromSupply = (pool: string) =>
     This account is an unsigned loan, which anybody may have opened. <a href="#/loan/{account.id}">Its own page</a> shows where its coins
     go.
   </p>
-{:else}
-  <Manage {c} {account} activities={holding.activities} {pools} />
 {/if}
-{#if hasDebt(account)}
+{#if indebted}
   <Warnings {c} account={account.id} shown={healthOf(health, pools)} escrow={account.escrow !== undefined} />
 {/if}
 <div class="two even">
@@ -154,7 +155,10 @@ const repayFromSupply = (pool: string) =>
   </section>
   <section class="part">
     <h2>Security</h2>
-    <Security {account} {own} />
+    <details class="more" bind:open={() => openPanels.security === 'open', on => (openPanels.security = on ? 'open' : undefined)}>
+      <summary>Linked wallets and payout list{account.payoutList?.required ? ' (on)' : ''}</summary>
+      <Security {account} {own} />
+    </details>
   </section>
 </div>
 

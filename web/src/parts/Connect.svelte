@@ -5,6 +5,7 @@ import { utxoChains } from 'coffer-sdk/utxo.ts'
 import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { adopt, chainOf, disconnect, external, iconOf, named, type Role, restore } from '../lib/connection.ts'
+import { isMobile } from '../lib/device.ts'
 import { draft } from '../lib/draft.svelte.ts'
 import { bare, short } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
@@ -21,8 +22,7 @@ let connecting = $state.raw<Found>()
 let found = $state.raw<Found[]>([])
 let keys = $state.raw<typeof import('../lib/keys.ts')>()
 let unloaded = $state(false)
-// An iPad calls itself a Macintosh.
-const phone = /Android|iPhone|iPad/.test(navigator.userAgent) || (/Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1)
+const phone = isMobile()
 
 import('../lib/keys.ts').then(
   loaded => (keys = loaded),
@@ -45,7 +45,7 @@ const connected = $derived(
 )
 const links = $derived.by(() => {
   void [route.page, route.id]
-  return phone ? (keys?.walletLinks(location.href) ?? []) : []
+  return phone ? (keys?.walletLinks(location.href, sendOn) ?? []) : []
 })
 
 const networks: Record<string, string> = { bip122: 'Bitcoin', eip155: 'Ethereum', solana: 'Solana', icp: 'the Internet Computer' }
@@ -174,7 +174,7 @@ async function elsewhere(e: Event) {
     {#each unsignable as { name, title, symbol } (name)}
       <p class="small">
         {title} wallets cannot sign requests. To supply {symbol}, connect a wallet of another chain. To borrow against it, you need none:
-        <a href="#/" onclick={() => borrowAgainst(name)}>open a loan that needs no signature</a>.
+        <a href="#/" onclick={() => borrowAgainst(name)}>open an unsigned loan</a>.
       </p>
     {/each}
   {/if}

@@ -5,98 +5,124 @@ import { live } from '../lib/cluster.svelte.ts'
 import { bare, short, usd, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { isWallet, readPortfolio } from '../lib/mine.svelte.ts'
-import { totals } from '../lib/portfolio.ts'
+import { hasDebt, isLoan, summary, totals } from '../lib/portfolio.ts'
+import { assetName, receiptPage, rememberedLoans } from '../lib/unsigned.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
+import { count } from '../lib/words.ts'
 import AccountDetails from './AccountDetails.svelte'
 import Claimables from './Claimables.svelte'
 import Fresh from './Fresh.svelte'
+import Health from './Health.svelte'
 import LoanHistory from './LoanHistory.svelte'
 import Loans from './Loans.svelte'
-import LowHealth from './LowHealth.svelte'
+import Manage from './Manage.svelte'
 import PendingTransfers from './PendingTransfers.svelte'
 import ThresholdCut from './ThresholdCut.svelte'
 
-/** `subject` is a wallet in CAIP-10 form or an account ID. It must not change. */
-const props: { subject: string } = $props()
-const subject = untrack(() => props.subject)
-const ofWallet = isWallet(subject)
-const data = live(ofWallet ? ['markets'] : [`account:${subject}`, 'markets'], c => readPortfolio(c, subject))
+/** `subject` is a wallet in CAIP-10 form, an account ID, or empty. Neither prop may change. */
+const props: { subject: string; withRemembered: boolean } = $props()
+const { subject, withRemembered } = untrack(() => ({ ...props }))
+const single = subject !== '' && !isWallet(subject)
+const data = live(single ? [`account:${subject}`, 'markets'] : ['markets'], c =>
+  readPortfolio(c, subject, withRemembered ? rememberedLoans(c) : []),
+)
 
 const holdings = $derived(data.value?.holdings ?? [])
 const first = $derived(holdings[0]?.account)
-const sum = $derived(totals(holdings, data.value?.pools ?? []))
 const signer = $derived(wallet.current?.signer ?? '')
 /** Anybody can name a wallet as the return address of an unsigned loan, so that does not make the loan its own. */
-const own = $derived(ofWallet ? subject === signer : !first?.loan?.receipt && first?.controllers.includes(signer))
-const who = $derived(own ? 'You have' : ofWallet ? 'This wallet has' : 'This account has')
-/** On a wallet's dashboard, a simple loan is one line that leads to its own page. */
-const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || h.account.escrow))))
+const own = $derived(single ? !first?.loan?.receipt && first?.controllers.includes(signer) : subject === signer)
+const who = $derived(own ? 'You have' : single ? 'This account has' : 'This wallet has')
+/** On a wallet's dashboard, a loan is one line that leads to its own page. */
+const detailed = $derived(holdings.filter(h => single || !isLoan(h.account)))
+const loans = $derived(single ? 0 : holdings.filter(h => summary(h.account)?.closed === false).length)
+const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separate loan' : 'loan') : '')
 </script>
 
-{#if ofWallet}
-  <p class="ref anywhere">Wallet {bare(subject)}</p>
-{:else if first}
+{#if single && first}
   <p class="ref anywhere">Account {first.id} · opened {when(first.opened)}</p>
+{:else if !single && !own}
+  <p class="ref anywhere">Wallet {bare(subject)}</p>
 {/if}
-{#if first}
-  <h1>{who} <b>{usd(sum.supplied)}</b> supplied and <b>{sum.indebted ? `${usd(sum.owed, 'up')} of` : 'no'} debt</b>.</h1>
-{:else if !data.value}
-  <h1>Account</h1>
-{:else if ofWallet}
-  <h1>{who} <b>no loans or supply</b> yet.</h1>
-{:else}
-  <h1>There is <b>no account</b> with this ID.</h1>
-{/if}
+<h1>
+  {#if !data.value}
+    Account
+  {:else if detailed[0] && detailed.length === 1}
+    {const { account } = $derived(detailed[0])}
+    {const { supplied, owed } = $derived(totals(account, data.value.pools))}
+    {who} <b>{usd(supplied)}</b> supplied{#if hasDebt(account)}
+      , which secures <b>{usd(owed, 'up')}</b> of debt
+    {/if}{separate && `, and ${separate}`}.
+  {:else if detailed.length > 0}
+    {who} <b>{detailed.length} accounts</b>{separate && ` and ${separate}`}.
+  {:else if separate}
+    {who} <b>{separate}</b>.
+  {:else if single}
+    There is <b>no account</b> with this ID.
+  {:else if subject}
+    {who} <b>no {first ? 'open ' : ''}loans or supply</b>.
+  {:else}
+    This browser has <b>no open loans</b>.
+  {/if}
+</h1>
 
 <Fresh of={data} rows={5}>
-  {#snippet children({ c, pools })}
-    {#if !first}
+  {#snippet children({ c, pools, pruned })}
+    {#if holdings.some(h => h.account.health.unknown)}
+      <p class="says">An oracle price is unavailable, so values may be incomplete.</p>
+    {/if}
+    {#each detailed.filter(h => !h.account.escrow && !h.account.loan?.receipt) as { account, activities } (account.id)}
+      <div class="two">
+        <div>
+          <Manage {c} {account} {activities} {pools}>
+            <Health shown={healthOf(account.health, pools)} />
+          </Manage>
+        </div>
+      </div>
+    {/each}
+    {#if !single || first?.escrow || first?.loan?.receipt}
+      <Loans {pools} {holdings} separate={detailed.length > 0 && !single} />
+    {/if}
+    {#each holdings as { account } (account.id)}
+      <ThresholdCut
+        after={account.health.afterCuts}
+        {pools}
+        label={holdings.length > 1 ? `${account.loan ? 'Loan' : 'Account'} ${short(account.id)}: ` : ''}
+      />
+    {/each}
+    <Claimables {c} {pools} {holdings} />
+    <PendingTransfers {c} {pools} {holdings} />
+    {#each detailed as holding (holding.account.id)}
+      <AccountDetails {c} {pools} {holding} />
+    {/each}
+    {#if detailed.length === 0 && (loans === 0 || !subject)}
       <section class="part">
         <p>
-          {ofWallet
-            ? 'You can borrow right away, because each simple loan gets its own account. To supply assets, open an account on the Earn page.'
-            : 'Check the ID. The account of a simple loan is removed some time after the loan ends. If you have a receipt, open its link.'}
+          {single
+            ? 'Check the ID. A loan is removed some time after it ends. If you have its receipt, open that.'
+            : 'To find an unsigned loan from another browser, search for its receipt or for the transaction ID of its collateral.'}
         </p>
-        <p class="does"><a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a></p>
+        <p class="does">
+          {#if subject}
+            <a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a>
+          {:else}
+            <button type="button" class={{ main: loans === 0 }} onclick={() => (wallet.asking = true)}>Connect wallet</button>
+          {/if}
+        </p>
       </section>
-    {:else}
-      {#each detailed as { account } (account.id)}
-        <LowHealth shown={healthOf(account.health, pools)} delay={account.health.liquidationDelay} />
-      {/each}
-      {#each holdings as { account } (account.id)}
-        <ThresholdCut
-          after={account.health.afterCuts}
-          {pools}
-          label={holdings.length > 1 ? `${account.loan ? 'Loan' : 'Account'} ${short(account.id)}: ` : ''}
-        />
-      {/each}
-      <div class="facts">
-        <p class="part">Net value<b>{sum.negative ? '−' : ''}{usd(sum.net)}</b></p>
-        <p class="part">Supplied<b>{usd(sum.supplied)}</b><small>including collateral</small></p>
-        <p class="part">Borrowed<b>{usd(sum.owed, 'up')}</b></p>
-        <p class="part">
-          {holdings.length > 1 ? 'Lowest health factor' : 'Health factor'}<b>{sum.health ?? (sum.indebted ? 'Unknown' : 'No debt')}</b>
-        </p>
-      </div>
-      {#if sum.uncertain}
-        <p class="says">An oracle price is unavailable, so these totals may be incomplete.</p>
-      {/if}
-      <Claimables {c} {pools} {holdings} />
-      <PendingTransfers {c} {pools} {holdings} />
-      <Loans {pools} {holdings} />
-      {#each detailed as holding (holding.account.id)}
-        <AccountDetails {c} {pools} {holding} />
-      {/each}
-      {#if ofWallet}
-        <LoanHistory {c} {holdings} />
-      {/if}
+    {/if}
+    {#if !single}
+      <LoanHistory {c} {holdings} />
+    {/if}
+    {#if pruned.length > 0}
+      <section class="part">
+        <h2>Receipts of loans that Coffer has removed</h2>
+        {#each pruned as receipt (receipt.account)}
+          <p class="item">
+            <a href={receiptPage(receipt)}>Loan {short(receipt.account)}</a>: {receipt.terms.amount} {assetName(c, receipt.terms.pool)}
+          </p>
+        {/each}
+      </section>
     {/if}
   {/snippet}
 </Fresh>
-
-<style>
-.facts b {
-  font-size: clamp(1.125rem, 5.5vw, var(--t4));
-  overflow-wrap: anywhere;
-}
-</style>

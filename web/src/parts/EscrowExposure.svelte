@@ -10,8 +10,8 @@ const dollars = (n: number) => `$${thousands(String(n))}`
 </script>
 
 {#if offer.value && (!pool || offer.value.pools.includes(pool))}
-  <article class="item">
-    <h3>What lenders risk through escrow loans</h3>
+  <details class="more">
+    <summary>What lenders risk through escrow loans</summary>
     <p>
       {pool ? 'This pool also lends' : 'The stablecoin pools also lend'} against bitcoin that Coffer cannot take without the guardians.
       These loans total {dollars(offer.value.lentUsd)}, and are limited to {dollars(offer.value.debtCapUsd)}. Lenders lose money if:
@@ -25,5 +25,5 @@ const dollars = (n: number) => `$${thousands(String(n))}`
         stopped. The borrower then keeps both the loan and the bitcoin.
       </li>
     </ul>
-  </article>
+  </details>
 {/if}

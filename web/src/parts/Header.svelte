@@ -1,22 +1,21 @@
 <script lang="ts">
 import type { Coffer } from 'coffer-sdk'
 import { net, silent } from '../lib/cluster.svelte.ts'
-import { bare, short, thousands } from '../lib/format.ts'
+import { bare, short } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 const pages = [
-  ['', 'Borrow', ['escrow', 'loan', 'receipt', 'review', 'sign']],
+  ['', 'Borrow', ['escrow', 'loan', 'receipt', 'review', 'sign', 'supply-loan']],
   ['earn', 'Earn', []],
   ['account', 'Account', []],
-  ['committee', 'Committee', []],
-  ['risk', 'Risk', []],
+  ['market', 'Markets', []],
+  ['safety', 'Safety', ['risk']],
 ] as const
 const here = (page: string, below: readonly string[]) => route.page === page || below.includes(route.page)
 
-const log = $derived(net.logIndex ? ` · #${thousands(String(net.logIndex))}` : '')
 let query = $state('')
 let answer = $state('')
 let open = $state(false)
@@ -66,8 +65,8 @@ async function find(c: Coffer, q: string) {
       <p class="small" role="status">{answer}</p>
     {/if}
   </form>
-  <span class={['live small', { off: !net.heard || silent() }]}>
-    {net.heard ? (silent() ? 'offline' : 'live') : 'connecting'}<span class="desk">{log}{net.node && ` · ${net.node}`}</span>
+  <span class={['live small', { off: !net.heard || silent() }]} title={net.node}>
+    {net.heard ? (silent() ? 'offline' : 'live') : 'connecting'}
   </span>
   <button type="button" class="seek small" aria-haspopup="dialog" onclick={() => (wallet.asking = true)}>
     <WalletIcon icon={wallet.current?.icon} />

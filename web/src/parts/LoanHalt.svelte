@@ -17,7 +17,6 @@ const names = (assets: Asset[]) => assets.map(asset => ticker(asset) + which(ass
   <section class="part" role="status">
     <header>
       <h2>A halt affects this loan</h2>
-      <a class="small" href="#/committee">See the reason</a>
     </header>
     <p>
       Payouts of {names(halted)} are halted until the operators vote to resume them.
@@ -37,5 +36,6 @@ const names = (assets: Asset[]) => assets.map(asset => ticker(asset) + which(ass
         {/if}
       </p>
     {/if}
+    <a class={['button', { main: view.missing }]} href="#/status">See the reason</a>
   </section>
 {/if}

@@ -1,29 +1,55 @@
 <script lang="ts">
-// The choice between a pooled loan and an escrow loan. It is absent unless the cluster offers both.
-import { live } from '../lib/cluster.svelte.ts'
+// The choice between the kinds of loan that this visitor can take. It is absent if there is only one.
+import { account } from 'coffer-sdk'
+import { untrack } from 'svelte'
+import { live, net } from '../lib/cluster.svelte.ts'
 import { offerOf } from '../lib/escrow-offer.ts'
+import { idOf } from '../lib/mine.svelte.ts'
+import { wallet } from '../lib/wallet.svelte.ts'
 
-const { escrow = false }: { escrow?: boolean } = $props()
+/** `bitcoin` is false while the form has other collateral, which cannot go into an escrow. */
+const { kind, bitcoin = true }: { kind: 'simple' | 'supply' | 'escrow'; bitcoin?: boolean } = $props()
+
 const offer = live([], offerOf)
+/** A node could name guardians of its own, so escrow loans need pinned ones. */
+const escrow = $derived(bitcoin && net.guardians.length > 0 ? offer.value : undefined)
+const hasSupply = live([], async c => {
+  const id = await idOf(c, wallet.current?.signer)
+  return id !== '' && Number((await account(c, id)).health.borrowableValue) > 0
+})
+$effect(() => {
+  void wallet.current
+  untrack(() => hasSupply.refresh())
+})
 </script>
 
-{#if offer.value}
-  <fieldset aria-label="Where your bitcoin stays">
-    <label class="option"><input type="radio" name="kind" checked={!escrow} onchange={() => (location.hash = '#/')}>Pooled loan</label>
-    <label class="option"><input type="radio" name="kind" checked={escrow} onchange={() => (location.hash = '#/escrow')}>Escrow loan</label>
-    <details class="small">
-      <summary>Compare</summary>
-      <p>
-        <b>Pooled:</b> The operators hold your bitcoin together with that of others, and can lend it out. No single operator can take it,
-        but enough of them together can, and so can thieves with their keys. The loan has no due date, and a liquidation can be partial.
-      </p>
-      <p>
-        <b>Escrow:</b> Your bitcoin stays at an address of its own. The operators’ keys alone cannot take it, because a liquidation also
-        needs
-        {offer.value.quorum} of {offer.value.guardians.length} guardians. If Coffer disappears, you recover it yourself after a fixed block.
-        You must keep your key and a recovery file, and repay by a due date.
-      </p>
-    </details>
+{#snippet option(value: typeof kind, page: string, label: string)}
+  <label class="option"><input type="radio" name="kind" checked={kind === value} onchange={() => (location.hash = page)}>{label}</label>
+{/snippet}
+
+{#if escrow || hasSupply.value || kind === 'supply'}
+  <fieldset aria-label="Kind of loan">
+    {@render option('simple', '#/', 'Simple loan')}
+    {#if hasSupply.value || kind === 'supply'}
+      {@render option('supply', '#/supply-loan', 'Use my supply')}
+    {/if}
+    {#if escrow}
+      {@render option('escrow', '#/escrow', 'Escrow loan')}
+      <details class="small">
+        <summary>Compare</summary>
+        <p>
+          <b>Simple loan:</b> The operators hold your bitcoin together with that of others, and can lend it out. No single operator can take
+          it, but enough of them together can, and so can thieves with their keys. The loan has no due date, and a liquidation can be
+          partial.
+        </p>
+        <p>
+          <b>Escrow loan:</b> Your bitcoin stays at an address of its own. The operators’ keys alone cannot take it, because a liquidation
+          also needs
+          {escrow.quorum} of {escrow.guardians.length} guardians. If Coffer disappears, you recover it yourself after a fixed block. You
+          must keep your key and a recovery file, and repay by a due date.
+        </p>
+      </details>
+    {/if}
   </fieldset>
 {/if}
 

@@ -46,7 +46,6 @@ function getBack() {
     <p>Your collateral will be sent to {@render address()} shortly.</p>
   {:else if view.back?.outflow}
     <p>Payout of {coins(view.back.amount, view.give)}.</p>
-    <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Track payout</a></p>
   {:else if view.auto || Number(view.kept) === 0}
     <p>You owe nothing, and no collateral is left to return.</p>
   {:else if !to}
@@ -60,9 +59,7 @@ function getBack() {
     {/if}
     <p>Withdraw all of your collateral to <code>{bare(to)}</code>.</p>
     <p class="small">A network fee of about {coins(view.give.payoutFee.fee, view.give, 'up')} is deducted.</p>
-    <div class="act">
-      <button type="button" class="main large" onclick={getBack}>Withdraw {ticker(view.give)}</button>
-    </div>
+    <p class="does"><button type="button" class="main large" onclick={getBack}>Withdraw {ticker(view.give)}</button></p>
   {:else}
     <ConnectOwner controllers={view.account.controllers} />
   {/if}

@@ -1,14 +1,16 @@
 <script lang="ts">
-// The terms of a simple loan and its current figures. Before the deposit, only the essential ones are in view.
-import type { Snippet } from 'svelte'
-import { bare, bps, coins, percent, price, ticker, usd } from '../lib/format.ts'
+// The terms of a simple loan and its current figures. Until the loan is granted, only the essential ones are in view.
+import type { UnsignedAsk } from 'coffer-sdk/unsigned/loan.ts'
+import { bare, bps, coins, percent, price, ticker, usd, when } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
 import { which } from '../lib/words.ts'
+import Rating from './Rating.svelte'
 import Term from './Term.svelte'
+import UnsignedLimits from './UnsignedLimits.svelte'
 
-/** `children` joins the terms that are hidden before the deposit. */
-const { view, children }: { view: LoanPage; children?: Snippet } = $props()
+/** `unsigned` has the terms in the receipt of an unsigned loan. */
+const { view, unsigned }: { view: LoanPage; unsigned?: UnsignedAsk | undefined } = $props()
 </script>
 
 {#snippet figures()}
@@ -29,16 +31,16 @@ const { view, children }: { view: LoanPage; children?: Snippet } = $props()
 <section class="part">
   <header><h2>{view.waits ? 'Once granted' : 'Terms'}</h2></header>
   <dl class="rows">
-    {#if view.missing && view.sold}
+    {#if view.waits && view.sold && view.health}
       <dt><Term name="Health factor" /></dt>
-      <dd>{view.health}</dd>
+      <dd><Rating shown={view.health} /></dd>
       <dt>Liquidation price</dt>
       <dd>{price(view.sold.price, 'up')}<small>{view.soldAbove ? `or ${ticker(view.take)} above ${price(view.soldAbove)}` : ''}</small></dd>
     {/if}
     {#if view.runs}
       <dt>Borrow APY</dt>
-      <dd>{percent(view.apy, 'up')}<small>variable{view.missing ? '' : ', no due date'}</small></dd>
-      {#if !view.missing}
+      <dd>{percent(view.apy, 'up')}<small>variable{view.waits ? '' : ', no due date'}</small></dd>
+      {#if !view.waits}
         {@render figures()}
       {/if}
     {/if}
@@ -66,11 +68,16 @@ const { view, children }: { view: LoanPage; children?: Snippet } = $props()
       {/if}
     </p>
   {/if}
-  {#if view.missing}
-    <details>
-      <summary>Details and warnings</summary>
+  {#if view.waits}
+    <details class="more">
+      <summary>More terms</summary>
       <dl class="rows">{@render figures()}</dl>
-      {@render children?.()}
+      <p class="small">
+        Any excess adds to your collateral. If the loan is not granted by {when(view.loan.until)}, your collateral is returned.
+      </p>
+      {#if unsigned}
+        <UnsignedLimits terms={unsigned} />
+      {/if}
     </details>
   {/if}
 </section>

@@ -2,16 +2,17 @@
 // The simple loans and escrow loans that are not closed, with the least healthy first.
 import { net } from '../lib/cluster.svelte.ts'
 import { day, percent, price, short, ticker } from '../lib/format.ts'
-import { healthOf } from '../lib/health.ts'
+import { healthOf, inDanger } from '../lib/health.ts'
 import { type Holding, summary } from '../lib/portfolio.ts'
 import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import type { Pool } from '../lib/types.ts'
+import { verifiedPage } from '../lib/unsigned.ts'
 import Entry from './Entry.svelte'
+import Rating from './Rating.svelte'
 
-const { pools, holdings, title }: { pools: Pool[]; holdings: Holding[]; title?: string } = $props()
+/** `separate` means that the page also shows supply, which a borrower could take for these loans' collateral. */
+const { pools, holdings, separate = false }: { pools: Pool[]; holdings: Holding[]; separate?: boolean } = $props()
 
-/** The same level as in the banner of the loan page. */
-const warnBelow = 1.2
 const rank = (health: string | null) => (health === null ? Number.MAX_VALUE : Number(health))
 const isSent = (a: Holding['account']) =>
   a.loan?.phase === 'WAITING' && Number(a.loan.missing) > 0 && net.client && unseenCollateral(net.client, a)
@@ -27,15 +28,25 @@ const loans = $derived(
 
 {#if loans.length > 0}
   <section class="part">
-    <h2>{title ?? (loans.some(loan => loan.account.escrow) ? 'Loans' : 'Simple loans')}</h2>
-    {#each loans as loan (loan.account.id)}
+    <h2>Loans</h2>
+    {#if separate}
+      <p>Each has its own collateral. <b>Your supply does not secure them.</b></p>
+    {/if}
+    {#each loans as loan, i (loan.account.id)}
       {const { id, health, escrow } = $derived(loan.account)}
       {const collateral = $derived(health.positions.find(p => p.pool === loan.account.loan?.collateralPool))}
       {const debt = $derived(health.positions.find(p => Number(p.owed) > 0))}
       <Entry>
         <p><strong>{loan.title}</strong></p>
+        <p>
+          {#if loan.health}
+            Health factor <Rating shown={loan.health} />
+          {:else}
+            {loan.state}
+          {/if}
+        </p>
         <p class="small">
-          Loan {short(id)} · {loan.health ? `Health factor ${loan.health}` : loan.state}
+          {escrow ? 'Escrow' : 'Simple'} loan {short(id)}
           {#if debt && collateral?.liquidationPrice}
             · {ticker(collateral)} liquidation price {price(collateral.liquidationPrice, 'up')}
           {/if}
@@ -46,11 +57,12 @@ const loans = $derived(
             · {percent(debt.borrowApy, 'up')} {escrow?.fixedRateBps ? 'fixed' : 'APY'}
           {/if}
         </p>
-        {#if rank(loan.health) < warnBelow}
-          <p class="risk" role="alert">This loan is at risk of liquidation. Add collateral or repay part of the debt.</p>
-        {/if}
         {#snippet action()}
-          <a class="button" href="#/{escrow ? 'escrow' : 'loan'}/{id}">{loan.next}<span class="out">: loan {short(id)}</span></a>
+          <a
+            class={['button', { main: i === 0 && inDanger(loan.health) }]}
+            href={(net.client && verifiedPage(net.client, loan.account)) || `#/${escrow ? 'escrow' : 'loan'}/${id}`}
+            >{inDanger(loan.health) ? 'Add collateral or repay' : loan.next}<span class="out">: loan {short(id)}</span></a
+          >
         {/snippet}
       </Entry>
     {/each}

@@ -13,7 +13,7 @@ const utxo = $derived(utxoNamed(chain))
     {#if wallet.current}
       Your connected wallet signs this loan, and you send the {utxo.symbol} from any {utxo.title} wallet.
     {:else}
-      This loan needs no signature: enter both addresses, continue without a wallet, and send the {utxo.symbol} from any
+      Enter both addresses, continue without a wallet, and send the {utxo.symbol} from any
       {utxo.title} wallet.
     {/if}
   </p>

@@ -1,5 +1,5 @@
 <script lang="ts">
-// The connected wallet's open loans, for pages other than the dashboard.
+// The open loans of the connected wallet and of this browser, for pages other than the dashboard.
 import { pools } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { live } from '../lib/cluster.svelte.ts'
@@ -9,7 +9,6 @@ import Loans from './Loans.svelte'
 
 const data = live(['markets'], async c => {
   const signer = wallet.current?.signer
-  if (!signer) return undefined
   const [all, holdings] = await Promise.all([pools(c), readLoans(c, signer)])
   return { signer, pools: all, holdings }
 })
@@ -20,5 +19,5 @@ $effect(() => {
 </script>
 
 {#if data.value && data.value.signer === wallet.current?.signer}
-  <Loans title="Your loans" pools={data.value.pools} holdings={data.value.holdings} />
+  <Loans pools={data.value.pools} holdings={data.value.holdings} />
 {/if}

@@ -9,7 +9,7 @@ const stands = $derived(standstill(cluster))
 </script>
 
 {#if stands}
-  <p class={stands.risk ? 'risk' : 'notice'} role="status">{stands.text}</p>
+  <p class={stands.risk ? 'risk' : 'notice'} role="status">{stands.text} <a href="#/status">See the status</a>.</p>
 {/if}
 {#each stalled(cluster.chains) as name (name)}
   <p class="notice" role="status">{outage(name)}</p>

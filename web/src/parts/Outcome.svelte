@@ -1,16 +1,18 @@
 <script lang="ts">
 // The fee of a quoted request, the health factor before and after it, and the cost and liquidation price of the resulting debt.
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins, day, exact, price, ticker, when } from '../lib/format.ts'
+import { bare, bps, coins, day, exact, price, ticker, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { riskOf } from '../lib/loan-risk.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
 import { onNetwork, which } from '../lib/words.ts'
 import MonthlyCost from './MonthlyCost.svelte'
+import Rating from './Rating.svelte'
 import ThresholdCut from './ThresholdCut.svelte'
 
-const { quote }: { quote: Quote } = $props()
+/** `addresses` adds those that the request pays. */
+const { quote, addresses = false }: { quote: Quote; addresses?: boolean } = $props()
 
 const command = $derived(quote.prepared.command)
 const preview = $derived(quote.prepared.preview)
@@ -76,11 +78,19 @@ const after = $derived(risk ? (risk.shown ?? 'Unknown') : preview.after && facto
   {/if}
   <dt>Health factor</dt>
   <dd>
-    {before}
     {#if after && command.action === 'Repay with collateral'}
-      <small>It changes when the offer is filled.</small>
-    {:else if after && (after !== before || before !== 'No debt')}
-      <span aria-hidden="true">→</span><span class="out">before, and afterwards</span> <strong>{after}</strong>
+      {before}<small>It changes when the offer is filled.</small>
+    {:else if !after || after === before}
+      {before}
+    {:else}
+      {#if !command.action.startsWith('Open')}
+        {before} <span aria-hidden="true">→</span><span class="out">before, and afterwards</span>
+      {/if}
+      {#if Number(after) > 0}
+        <Rating shown={after} />
+      {:else}
+        <strong>{after}</strong>
+      {/if}
     {/if}
   </dd>
   {#if escrow}
@@ -90,6 +100,14 @@ const after = $derived(risk ? (risk.shown ?? 'Unknown') : preview.after && facto
   {#if preview.liquidationPenaltyBps !== undefined}
     <dt>Liquidation penalty</dt>
     <dd>{bps(preview.liquidationPenaltyBps)}</dd>
+  {/if}
+  {#if addresses && payout && 'to' in command}
+    <dt>Payout address</dt>
+    <dd><code>{bare(command.to)}</code></dd>
+  {/if}
+  {#if addresses && 'refundTo' in command}
+    <dt>Return address</dt>
+    <dd><code>{bare(command.refundTo)}</code></dd>
   {/if}
 </dl>
 <ThresholdCut after={preview.after?.afterCuts} pools={quote.pools} />

@@ -1,5 +1,5 @@
 <script module lang="ts">
-export type PositionAction = 'Supply' | 'Repay' | 'Borrow' | 'Withdraw' | 'Claim'
+export type PositionAction = 'Supply' | 'Repay' | 'Withdraw' | 'Claim'
 </script>
 
 <script lang="ts">
@@ -32,14 +32,8 @@ const position = $derived(account.health.positions.find(p => p.pool === pool.id)
       <h3>{action} {ticker(pool)}{which(pool)}</h3>
       <button type="button" onclick={close}>Close</button>
     </header>
-    {#if action === 'Borrow' || action === 'Withdraw' || action === 'Claim'}
-      <PayOut
-        {action}
-        account={account.id}
-        health={account.health}
-        {pool}
-        most={(action === 'Borrow' ? position?.maxBorrow : position?.maxWithdraw) ?? '0'}
-      />
+    {#if action === 'Withdraw' || action === 'Claim'}
+      <PayOut {action} account={account.id} health={account.health} {pool} most={position?.maxWithdraw ?? '0'} />
     {:else if missing}
       <Slip {c} account={account.id} pool={pool.id} purpose={action === 'Repay' ? 'repay' : 'supply'} amount={missing} />
     {:else if action === 'Supply'}

@@ -30,31 +30,36 @@ const chart = $derived.by(() => {
   const current = pool.price && !pool.price.stale ? [{ time: Math.max(Date.now(), last.time), price: Number(pool.price.low) }] : []
   return { ...plot({ ...history, samples: [...history.samples, ...current] }, Number(liquidationPrice)), current: current.length > 0 }
 })
-const label = (value: number) => price(value.toFixed(8), value === Number(liquidationPrice) ? 'up' : 'down')
+/** The liquidation price has a label of its own. */
+const label = (value: number) => (value === Number(liquidationPrice) ? '' : price(value.toFixed(8)))
 </script>
 
 {#if chart}
   <figure class="small">
     <figcaption>
-      <span>{ticker(pool)} price, {span(chart.millis)}{chart.gapped ? ', with gaps' : ''}{chart.current ? '' : ', out of date'}</span>
-      {#if liquidationPrice}
-        <span class="legend">Liquidation</span>
-      {/if}
+      {ticker(pool)} price, {span(chart.millis)}{chart.gapped ? ', with gaps' : ''}{chart.current ? '' : ', out of date'}
     </figcaption>
-    <svg
-      viewBox="0 0 100 100"
-      preserveAspectRatio="none"
-      role="img"
-      aria-label="Sampled prices of {ticker(pool)}{liquidationPrice
-        ? `, and the liquidation price of ${price(liquidationPrice, 'up')}`
-        : ''}"
-    >
-      {#if chart.levelY !== undefined}
-        <path class="level" d="M0 {chart.levelY}H100" />
+    <div class="plot">
+      <svg
+        viewBox="0 0 100 100"
+        preserveAspectRatio="none"
+        role="img"
+        aria-label="Sampled prices of {ticker(pool)}{liquidationPrice
+          ? `, and the liquidation price of ${price(liquidationPrice, 'up')}`
+          : ''}"
+      >
+        {#if chart.levelY !== undefined}
+          <path class="level" d="M0 {chart.levelY}H100" />
+        {/if}
+        <path class="prices" d={chart.path} />
+      </svg>
+      {#if liquidationPrice && chart.levelY !== undefined}
+        <span class={['label danger', { above: chart.levelY > 50 }]} style:top="{chart.levelY}%">
+          Liquidation price {price(liquidationPrice, 'up')}
+        </span>
       {/if}
-      <path class="prices" d={chart.path} />
-    </svg>
-    <div><span>{label(chart.high)}</span><span>{label(chart.low)}</span></div>
+    </div>
+    <div class="axis"><span>{label(chart.high)}</span><span>{label(chart.low)}</span></div>
   </figure>
 {:else if loaded?.id === id}
   <p class="small">{loaded.history ? 'No price history yet.' : 'The price history is unavailable.'}</p>
@@ -67,24 +72,26 @@ figure {
   gap: var(--s1) var(--s2);
   margin-block: var(--s3);
 }
-figcaption,
-div {
-  display: flex;
-  justify-content: space-between;
-}
 figcaption {
   grid-column: 1 / -1;
 }
-div {
+.axis {
+  display: flex;
   flex-direction: column;
+  justify-content: space-between;
   text-align: right;
 }
-svg {
-  width: 100%;
-  height: 6rem;
-  padding: 0.6rem var(--s1);
-  overflow: visible;
+.plot {
+  position: relative;
   background: var(--field);
+  border: solid var(--field);
+  border-width: 0.6rem var(--s1);
+}
+svg {
+  display: block;
+  width: 100%;
+  height: 5rem;
+  overflow: visible;
 }
 path {
   fill: none;
@@ -100,12 +107,11 @@ path {
   stroke: var(--risk);
   stroke-dasharray: 6 4;
 }
-.legend::before {
-  content: "";
-  display: inline-block;
-  width: 1.25rem;
-  margin-right: var(--s1);
-  vertical-align: middle;
-  border-top: 2px dashed var(--risk);
+.label {
+  position: absolute;
+  left: 0;
+}
+.above {
+  translate: 0 -100%;
 }
 </style>

@@ -3,10 +3,10 @@
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
 import { canSign } from 'coffer-sdk/utxo.ts'
-import { draft } from '../lib/draft.svelte.ts'
 import { coins, exact, ticker, when } from '../lib/format.ts'
-import { pendingAmount } from '../lib/pending-amount.ts'
 import { credited, depositAmount, positionIn } from '../lib/position.ts'
+import { pendingChanges, transferTerms } from '../lib/rescue.ts'
+import { transferForm } from '../lib/transfer-forms.ts'
 import type { Schemas } from '../lib/types.ts'
 import { onNetwork, refusal } from '../lib/words.ts'
 import DepositField from './DepositField.svelte'
@@ -22,22 +22,19 @@ const {
 }: { c: Coffer; account: Schemas['Account']; activities: Schemas['Activity'][]; pools: Pool[]; pool: Pool } = $props()
 
 const key = $props.id()
-const form = $derived(draft(`repay ${account.id} ${pool.id}`, { inPart: false, much: '', known: '' }))
+const { form, deposits, much } = $derived(transferForm('repay', account.id, pool.id, activities))
 const inPart = $derived(form.inPart)
-const deposits = $derived(activities.filter(a => a.kind === 'repay' && a.pool === pool.id))
-const much = $derived(pendingAmount(form, () => deposits))
 
 const escrow = $derived(account.escrow !== undefined)
 const position = $derived(positionIn(account, pool.id))
 /** Nodes of earlier releases give no quote. */
 const quote = $derived(position?.repayment)
 const full = $derived(position?.fullRepay ?? '0')
-const fee = $derived(quote?.fee ?? pool.depositFee ?? '0')
-const minimum = $derived(quote?.minimum ?? pool.minDeposit)
+const { fee, minimum } = $derived(transferTerms(account, pool, 'repay'))
 const part = $derived(depositAmount(much.value, pool, minimum).amount)
 const tooMuch = $derived(inPart && part !== undefined && toUnits(part, pool.decimals) > toUnits(full, pool.decimals))
 const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
-const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
+const pending = $derived(pendingChanges(account, activities, pools))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
@@ -58,7 +55,7 @@ const note = $derived.by(() => {
 </script>
 
 {#snippet outcome(sent: string)}
-  <Projection health={account.health} {pools} changes={[{ pool: pool.id, owed: -incoming - credited(sent, fee, pool.decimals) }]}>
+  <Projection health={account.health} {pools} changes={[...pending, { pool: pool.id, owed: -credited(sent, fee, pool.decimals) }]}>
     <dt>Deposit fee</dt>
     <dd>
       {#if Number(fee) > 0}
@@ -73,9 +70,7 @@ const note = $derived.by(() => {
 {#if Number(full) === 0 && !Number(quote?.incoming)}
   <p class="says" role="status">The node cannot quote a repayment now. {quote?.blocked ? refusal(quote.blocked) : ''}</p>
 {:else if Number(full) === 0}
-  <p class="says" role="status">
-    Your repayment of {coins(quote?.incoming ?? '0', pool)} is on its way and covers the debt. <b>Do not send more.</b>
-  </p>
+  <p role="status">You have sent {coins(quote?.incoming ?? '0', pool)}. <b>Do not send more.</b></p>
 {:else}
   <fieldset>
     <legend class="out">How much {ticker(pool)} to repay</legend>

@@ -1,7 +1,7 @@
 <script lang="ts">
 // Each asset's reserves beside its liabilities.
 import { net, pools } from '../lib/cluster.svelte.ts'
-import { amount, ticker } from '../lib/format.ts'
+import { amount, ticker, when } from '../lib/format.ts'
 import { reservesOf } from '../lib/reserves.ts'
 import type { Schemas } from '../lib/types.ts'
 import Coin from './Coin.svelte'
@@ -23,11 +23,9 @@ const all = pools()
         <thead>
           <tr>
             <th>Asset</th>
-            <th class="n desk">Owed to depositors</th>
-            <th class="n desk">Lent out</th>
-            <th class="n desk">Other</th>
             <th class="n">Must be held</th>
             <th class="n">Held</th>
+            <th class="n">Counted</th>
           </tr>
         </thead>
         <tbody>
@@ -36,36 +34,34 @@ const all = pools()
             {#if held}
               {const r = $derived(reservesOf(held, p, net.now))}
               <tr>
-                <th><Coin symbol={ticker(p)} chain={p.chain} /></th>
-                <td class="n desk">{amount(p.supplied, p)}</td>
-                <td class="n desk">− {amount(p.borrowed, p)}</td>
-                <td class="n desk">{r.sign} {amount(r.other, p)}</td>
-                <td class="n">
-                  <span class="phone">
-                    <small>{amount(p.supplied, p)} deposits</small>
-                    <small>− {amount(p.borrowed, p)} lent out</small>
-                    <small>{r.sign} {amount(r.other, p)} other</small>
-                  </span>
-                  = {amount(r.required, p)}
-                </td>
-                <td class="n">
-                  <b>{amount(held.amount, p)}</b>
-                  <small>
-                    {#if r.short}
-                      <b>{amount(r.short, p, 'up')} missing</b>
-                    {:else}
-                      {r.covered ? 'covered' : 'not confirmed'}
+                <th>
+                  <Coin symbol={ticker(p)} chain={p.chain} />
+                  {#if Number(p.deficit) > 0}
+                    <small class="danger">Deficit now: {amount(p.deficit, p, 'up')}</small>
+                  {/if}
+                </th>
+                {#if held.height > 0}
+                  <td class="n">{amount(r.required, p)}</td>
+                  <td class="n">
+                    <b>{amount(held.amount, p)}</b>
+                    {#if Number(held.missing) > 0}
+                      <small class="danger">{amount(held.missing, p, 'up')} missing</small>
+                    {:else if Number(p.deficit) === 0}
+                      <small>{r.covered ? 'covered' : 'not confirmed'}</small>
                     {/if}
-                  </small>
-                </td>
+                  </td>
+                  <td class="n">{r.counted ? when(r.counted) : 'unknown'}</td>
+                {:else}
+                  <td class="n" colspan="3">Not counted yet</td>
+                {/if}
               </tr>
             {/if}
           {/each}
         </tbody>
       </table>
       <p class="under small">
-        Borrowers owe what is lent out. “Other” is mainly the operators’ coins for fees, and transfers that are pending or newer than the
-        count. Bitcoin in escrow is not included.
+        Coffer must hold the deposits that are not lent out, and the operators’ coins for fees. Transfers after the count and bitcoin in
+        escrow are not included.
       </p>
     {/snippet}
   </Fresh>

@@ -4,6 +4,7 @@ import type { Coffer } from 'coffer-sdk'
 import { restoreUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { failure } from '../lib/words.ts'
+import SaveReceipt from './SaveReceipt.svelte'
 import UnsignedTerms from './UnsignedTerms.svelte'
 
 const { c, receipt, onrestored }: { c: Coffer; receipt: Receipt; onrestored: () => Promise<void> } = $props()
@@ -26,7 +27,6 @@ async function restore() {
 
 <h1>This loan is <b>not in the ledger</b>.</h1>
 <div class="two">
-  <UnsignedTerms {c} terms={receipt.terms} stage="ended" />
   <section class="part">
     <h2>Did you send coins to it?</h2>
     <p>
@@ -36,6 +36,14 @@ async function restore() {
     {#if failed}
       <p class="says" role="alert">{failed}</p>
     {/if}
-    <div class="act"><button type="button" class="main large" disabled={busy} onclick={restore}>Restore loan</button></div>
+    <p class="does"><button type="button" class="main" disabled={busy} onclick={restore}>Restore loan</button></p>
+    <UnsignedTerms {c} terms={receipt.terms} />
   </section>
+  <SaveReceipt {c} {receipt} />
 </div>
+
+<style>
+.does {
+  margin-block: var(--s3);
+}
+</style>

@@ -1,19 +1,12 @@
 <script lang="ts">
-// The last part before a borrower commits: the price chart, the insurance, and the consent to a risky loan.
+// The last part before a borrower commits: the insurance, and the consent to a risky loan.
 // The signing page includes it for every kind of loan, so a form that leads there needs no consent of its own.
-import { net } from '../lib/cluster.svelte.ts'
 import { isRisky, type LoanRisk, needsConsent } from '../lib/loan-risk.ts'
-import PriceChart from './PriceChart.svelte'
 import TheftCover from './TheftCover.svelte'
 
 let { risk, accepted = $bindable() }: { risk: LoanRisk; accepted: LoanRisk | undefined } = $props()
-
-const first = $derived(risk.prices[0])
 </script>
 
-{#if net.client && first}
-  <PriceChart c={net.client} pool={first.pool} liquidationPrice={first.price} />
-{/if}
 {#if risk.escrow}
   <p class="small">Bitcoin in escrow is <strong>not insured</strong>.</p>
 {:else}

@@ -1,9 +1,10 @@
 <script lang="ts">
-// Saves or prints the receipt of an unsigned loan.
+// Saves or prints the receipt of an unsigned loan, and says whether this browser remembers it.
 import type { Coffer } from 'coffer-sdk'
 import { type Receipt, receiptLink } from 'coffer-sdk/unsigned/receipt.ts'
 import { tick } from 'svelte'
 import { download } from '../escrow/download.ts'
+import { isRemembered, setRemembered } from '../lib/receipts.svelte.ts'
 import { assetName } from '../lib/unsigned.ts'
 import { failure } from '../lib/words.ts'
 import Copy from './Copy.svelte'
@@ -14,6 +15,11 @@ const { c, receipt }: { c: Coffer; receipt: Receipt } = $props()
 const link = $derived(receiptLink(location.origin, receipt))
 let sheet = $state.raw<{ text: string; qr: typeof import('../lib/keys.ts').qr }>()
 let failed = $state('')
+const remembered = $derived(isRemembered(receipt))
+
+function remember(on: boolean) {
+  failed = setRemembered(receipt, on) ? '' : 'This browser’s storage is full or blocked. Save the receipt instead.'
+}
 
 /** The text is rebuilt each time, because a key rotation changes the deposit addresses. */
 async function deliver(to: 'file' | 'printer') {
@@ -31,14 +37,30 @@ async function deliver(to: 'file' | 'printer') {
 }
 </script>
 
-<section class="part">
-  <h2>Keep your receipt</h2>
-  <p>No wallet lists this loan. The receipt leads you back to it.</p>
-  <p class="does">
-    <button type="button" onclick={() => deliver('file')}>Save receipt</button>
-    <button type="button" onclick={() => deliver('printer')}>Print</button>
-    <Copy text={link} what="Copy link" />
+<section class="part" aria-label="Receipt">
+  <p>
+    {#if remembered}
+      This browser keeps the loan under <a href="#/account">Account</a>. Browsers lose data, so <b>also save the receipt</b>.
+    {:else}
+      Neither a wallet nor this browser lists this loan, so <b>keep its receipt</b>.
+    {/if}
   </p>
+  <div class="does">
+    <button type="button" onclick={() => deliver('file')}>Save receipt</button>
+    {#if !remembered}
+      <button type="button" onclick={() => remember(true)}>Remember this loan as mine</button>
+    {/if}
+    <details class="more">
+      <summary>{remembered ? 'Print, copy or forget' : 'Print or copy'}</summary>
+      <p class="does">
+        <button type="button" onclick={() => deliver('printer')}>Print</button>
+        <Copy text={link} what="Copy link" />
+        {#if remembered}
+          <button type="button" onclick={() => remember(false)}>Forget this loan</button>
+        {/if}
+      </p>
+    </details>
+  </div>
   {#if failed}
     <p class="says" role="alert">{failed}</p>
   {/if}
@@ -53,7 +75,12 @@ async function deliver(to: 'file' | 'printer') {
 
 <style>
 .does {
-  margin-block: var(--s2);
+  align-items: start;
+  column-gap: var(--s3);
+  margin-top: var(--s2);
+}
+details[open] {
+  flex-basis: 100%;
 }
 .sheet {
   display: none;

@@ -12,12 +12,12 @@ let open = $state(false)
   <summary class="small">SegWit address</summary>
   {#if open}
     <div class="slip">
-      <Qr text={link} {by} />
       <dl>
         <dt>Both addresses credit the same account. Use this one if your wallet or exchange cannot send to Taproot.</dt>
         <dd><code>{address}</code></dd>
         <dd><Copy text={address} what="Copy SegWit address" /></dd>
       </dl>
+      <Qr text={link} {by} />
     </div>
   {/if}
 </details>

@@ -1,14 +1,13 @@
 <script lang="ts">
 // Pays a deposit address from a connected wallet. While a transfer is under way, it replaces every invitation to pay, `children` included.
 import { read } from 'coffer-sdk'
-import { canSign } from 'coffer-sdk/utxo.ts'
 import { type Snippet, tick } from 'svelte'
 import { baseline, type Destination, hasArrived } from '../lib/arrival.ts'
 import { live, oldestReading } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
 import { exact, typed, when } from '../lib/format.ts'
 import { openTransfer, record, sendFrom } from '../lib/transfers.svelte.ts'
-import { senderOn, wallet } from '../lib/wallet.svelte.ts'
+import { senderOn } from '../lib/wallet.svelte.ts'
 import { failure, onNetwork } from '../lib/words.ts'
 import SendForm from './SendForm.svelte'
 import Tx from './Tx.svelte'
@@ -134,14 +133,6 @@ function dismiss() {
             : 'Checking for earlier deposits.'}
         onsend={send}
       />
-    {:else if !covered && to.asset.chain !== 'icp' && canSign(to.asset.caip2)}
-      <!-- Internet Identity, the only connector for the Internet Computer, cannot send. Litecoin has no connector. -->
-      <p class="does offer">
-        <button type="button" class={{ main: !wallet.current?.test }} onclick={() => (wallet.asking = { chain: to.asset.caip2 })}>
-          Pay from a wallet
-        </button>
-        <span class="small">Or use the address below.</span>
-      </p>
     {/if}
     {#if failed}
       <p class="says anywhere" role="alert">{failed}</p>
@@ -153,10 +144,6 @@ function dismiss() {
 <style>
 .send:focus {
   outline: none;
-}
-.offer {
-  align-items: center;
-  margin-block: var(--s3);
 }
 details p {
   margin-top: var(--s2);

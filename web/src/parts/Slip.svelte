@@ -2,24 +2,24 @@
 // A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
+import { canSign } from 'coffer-sdk/utxo.ts'
 import { type Snippet, untrack } from 'svelte'
 import { hideNodeText } from '../lib/address-shown.svelte.ts'
 import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { coins, exact, ticker } from '../lib/format.ts'
-import { groups } from '../lib/groups.ts'
 import { isHalted, needsSweep } from '../lib/halt.ts'
 import { mistakes } from '../lib/networks.ts'
 import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
 import { senderOn, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, failure, onNetwork, refusal } from '../lib/words.ts'
+import { chainName, failure, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
 import FinalityNotice from './FinalityNotice.svelte'
 import MessageLengths from './MessageLengths.svelte'
+import Payment from './Payment.svelte'
 import PoolRoom from './PoolRoom.svelte'
-import Qr from './Qr.svelte'
 import SegwitAddress from './SegwitAddress.svelte'
 import Send from './Send.svelte'
 import TheftCover from './TheftCover.svelte'
@@ -38,6 +38,7 @@ const {
   outcome,
   note,
   escrow = false,
+  invite = true,
 }: {
   c: Coffer
   account: string
@@ -58,6 +59,8 @@ const {
   note?: string
   /** The account is an escrow loan, which has no supply to pay for the return of a token. */
   escrow?: boolean
+  /** It is false while the page advises against paying. */
+  invite?: boolean
 } = $props()
 
 hideNodeText()
@@ -82,14 +85,14 @@ let custom = $derived.by(() => {
   return false
 })
 const amount = $derived(custom && asset && senderOn(asset.caip2) ? undefined : requested)
+/** Internet Identity, the only connector for the Internet Computer, cannot send. Litecoin has no connector. */
+const connectable = $derived(asset && asset.chain !== 'icp' && canSign(asset.caip2))
 let repinned = $state(0)
 const shown = $derived.by(() => {
   void wanted
   void repinned
   return untrack(() => load(c, account, pool, purpose))
 })
-let sent = $state('')
-let busy = $state(false)
 
 /** Retries while no node responds or the keys do not exist yet. */
 async function patiently<T>(ask: () => Promise<T>): Promise<T> {
@@ -110,18 +113,6 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
   const asset = c.assets[pool]
   const to = asset && { account, asset, purpose, address: icrc1 ?? taproot ?? address }
   return { address: taproot ?? address, segwit: taproot && address, icrc1, qr, to }
-}
-
-async function faucet(address: string) {
-  busy = true
-  sent = ''
-  try {
-    await send(c, pool, address, amount ?? gift)
-    sent = 'Sent. The deposit appears once it is in a block.'
-  } catch (error) {
-    sent = failure(error)
-  }
-  busy = false
 }
 </script>
 
@@ -174,38 +165,27 @@ async function faucet(address: string) {
           {outcome}
           bind:custom
         >
-          <div class="slip">
-            <Qr text={paymentText(asset, icrc1 ?? address, amount)} by={qr} />
-            <dl>
-              {#if amount}
-                <dt>{label}</dt>
-                <dd class="big anywhere">{exact(amount, asset)}<span class="network">{onNetwork(asset)}</span></dd>
-              {/if}
-              <dt>Send to this address on {chainName(asset.chain)}</dt>
-              <dd class={['address', { hex: address.startsWith('0x'), hyphenated: icrc1 }]} data-address={icrc1 ?? address}>
-                {#each groups(icrc1 ?? address) as part, i (i)}
-                  <span>{part}</span>
-                {/each}
-              </dd>
-              {#if icrc1 && icrc1 !== address}
-                <dt>Account ID, for sending from an exchange</dt>
-                <dd><code>{address}</code> <Copy text={address} /></dd>
-              {/if}
-              <dd class="does">
-                <Copy main={!testnet.token} text={icrc1 ?? address} what="Copy address" />
-                {#if amount}
-                  <Copy text={amount} what="Copy amount" />
-                {/if}
-                {#if testnet.token}
-                  <button type="button" class="main" disabled={busy} onclick={() => faucet(address)}>Send test coins</button>
-                {/if}
-              </dd>
-            </dl>
-          </div>
+          {#if !net.pinned}
+            <p class="small">First check that another operator’s node shows the same address.</p>
+          {/if}
+          <Payment
+            {asset}
+            address={icrc1 ?? address}
+            {amount}
+            {label}
+            by={qr}
+            invite={invite && !covered && !senderOn(asset.caip2)}
+            connect={connectable ? () => (wallet.asking = { chain: asset.caip2 }) : undefined}
+            faucet={testnet.token ? () => send(c, pool, address, amount ?? gift) : undefined}
+          >
+            {#if icrc1 && icrc1 !== address}
+              <dt>Account ID, for sending from an exchange</dt>
+              <dd><code>{address}</code> <Copy text={address} /></dd>
+            {/if}
+          </Payment>
           {#if segwit}
             <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
           {/if}
-          <p class="small" aria-live="polite">{sent}</p>
           <p class="small">
             {#if requested}
               {note}
@@ -216,9 +196,6 @@ async function faucet(address: string) {
               A network fee of about {coins(fee, asset, 'up')} is deducted.
             {/if}
             <DepositWarning {asset} />
-            {#if !net.pinned}
-              First check that another operator’s node shows the same address.
-            {/if}
           </p>
           {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
           {#if isEvm(asset.caip2)}
@@ -243,17 +220,7 @@ async function faucet(address: string) {
 {/if}
 
 <style>
-.slip {
-  margin-top: var(--s2);
-}
-.network {
-  font-size: var(--t3);
-  font-weight: 400;
-}
 .mistakes {
   margin-block: var(--s2);
-}
-.hyphenated {
-  column-gap: 0;
 }
 </style>

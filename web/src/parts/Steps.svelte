@@ -1,12 +1,9 @@
 <script lang="ts">
 // What happens after the borrow form is submitted.
 import type { Pool } from 'coffer-sdk'
-import { liveDepth } from '../lib/finality.svelte.ts'
 import { ticker } from '../lib/format.ts'
-import { usualWait } from '../lib/wait.ts'
 
 const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: boolean; unsigned: boolean } = $props()
-const depth = liveDepth()
 </script>
 
 <details class="more">
@@ -26,11 +23,9 @@ const depth = liveDepth()
     </li>
     <li class="next">
       <span></span>
-      <div>Your deposit is final after {usualWait(give.chain, depth(give.id))}</div>
-    </li>
-    <li class="next">
-      <span></span>
-      <div>Coffer sends your {ticker(take)}<small>If the loan is not granted, your collateral is returned.</small></div>
+      <div>
+        Coffer sends your {ticker(take)} once the deposit is final<small>If the loan is not granted, your collateral is returned.</small>
+      </div>
     </li>
     <li class="next">
       <span>later</span>

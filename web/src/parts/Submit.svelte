@@ -2,7 +2,7 @@
 // A form's main button. It asks for a wallet if none is connected, and says why it is disabled.
 import { wallet } from '../lib/wallet.svelte.ts'
 
-/** With `unsigned`, the form needs no wallet, and connecting one is the second choice. */
+/** With `unsigned`, the form needs no wallet. */
 const { label, why, large = false, unsigned }: { label: string; why: string; large?: boolean; unsigned?: boolean } = $props()
 
 const id = $props.id()
@@ -14,15 +14,6 @@ const keepPointer = (e: PointerEvent & { currentTarget: Element }) => e.currentT
 {#if wallet.current || unsigned}
   <button type="submit" class={['main', { large }]} disabled={why !== ''} aria-describedby={id} onpointerdown={keepPointer}>{label}</button>
   <p {id} class="under small">{why}</p>
+{:else}
+  <button type="button" class={['main', { large }]} onclick={() => (wallet.asking = true)}>Connect wallet</button>
 {/if}
-{#if !wallet.current}
-  <button type="button" class={unsigned ? 'second desk' : ['main', { large }]} onclick={() => (wallet.asking = true)}>
-    Connect wallet
-  </button>
-{/if}
-
-<style>
-.second {
-  margin-top: var(--s2);
-}
-</style>

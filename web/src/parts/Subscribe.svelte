@@ -1,6 +1,6 @@
 <script lang="ts">
 // Subscribes to a hosted notifier. It stands beside addresses, so none of the notifier's own text is shown.
-const { notifier, account }: { notifier: string; account: string } = $props()
+const { notifier, account, main }: { notifier: string; account: string; main: boolean } = $props()
 
 const unavailable = 'The notifier is unavailable. Try again later.'
 const answers = new Map([
@@ -39,7 +39,15 @@ async function subscribe(event: SubmitEvent) {
 
 {#await channels() then offered}
   {#if offered.bot}
-    <p><a class="button" href="https://t.me/{offered.bot}?start={account}" target="_blank" rel="noreferrer">Warn me on Telegram</a></p>
+    <p class="does">
+      <a
+        class={['button', { main: main && !offered.email }]}
+        href="https://t.me/{offered.bot}?start={account}"
+        target="_blank"
+        rel="noreferrer"
+        >Warn me on Telegram</a
+      >
+    </p>
   {/if}
   {#if offered.email}
     <form class="does" onsubmit={subscribe}>
@@ -52,7 +60,7 @@ async function subscribe(event: SubmitEvent) {
         style:flex="1 1 10rem"
         bind:value={email}
       >
-      <button type="submit" disabled={sending}>Warn me by email</button>
+      <button type="submit" class={{ main }} disabled={sending}>Warn me by email</button>
     </form>
   {/if}
   {#if code}

@@ -1,5 +1,5 @@
 <script lang="ts">
-// Whether a deposit is insured against theft. The Risk page has the figures.
+// Whether a deposit is insured against theft. The Safety page has the figures.
 import { read } from 'coffer-sdk'
 import { live } from '../lib/cluster.svelte.ts'
 
@@ -8,8 +8,8 @@ const bonds = live(['markets'], c => read(c, '/v1/bonds'))
 
 <p class="small">
   {#if bonds.value?.insured}
-    Credited deposits are <a href="#/risk">insured</a> against theft by the operators.
+    Credited deposits are <a href="#/safety">insured</a> against theft by the operators.
   {:else}
-    {bonds.value ? 'Deposits' : 'Assume that deposits'} are <a href="#/risk"><strong>not insured</strong></a> against theft.
+    {bonds.value ? 'Deposits' : 'Assume that deposits'} are <a href="#/safety"><strong>not insured</strong></a> against theft.
   {/if}
 </p>

@@ -30,7 +30,6 @@ const waits = $derived(auto?.waits)
     <p>Your collateral will be sent to the return address as soon as possible.</p>
   {:else if view.back?.outflow}
     <p>Payout of {coins(view.back.amount, give)}.</p>
-    <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Track payout</a></p>
   {:else}
     <p>Do not send more. Any {ticker(give)} that still arrives goes to the return address if it covers the network fee.</p>
   {/if}

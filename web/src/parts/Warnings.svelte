@@ -3,12 +3,22 @@
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
+import { isMobile } from '../lib/device.ts'
 import { check, notifications, permitted, switchOff, switchOn } from '../lib/notifications.svelte.ts'
 import { levelOf } from '../lib/warnings.ts'
 import { failure, refusal } from '../lib/words.ts'
+import Copy from './Copy.svelte'
 import Subscribe from './Subscribe.svelte'
 
-const { c, account, shown, escrow = false }: { c: Coffer; account: string; shown: string | null; escrow?: boolean } = $props()
+interface Props {
+  c: Coffer
+  account: string
+  shown: string | null
+  escrow?: boolean
+  /** Whether setting up warnings is the page's main action. */
+  main?: boolean
+}
+const { c, account, shown, escrow = false, main = false }: Props = $props()
 
 let problem = $state('')
 const on = $derived(notifications.accounts.includes(account) && permitted())
@@ -21,31 +31,37 @@ $effect(() => {
   untrack(() => void check(account))
 })
 
-async function toggle(box: HTMLInputElement) {
+async function toggle() {
   problem = ''
   try {
-    if (box.checked) await switchOn(c, account)
-    else switchOff(account)
+    if (on) switchOff(account)
+    else await switchOn(c, account)
   } catch (error) {
     // This switch stands beside addresses, so a node's message is not repeated.
     problem = error instanceof CofferError ? refusal(error.code) : failure(error)
-    box.checked = false
   }
 }
 </script>
 
 <section class="part">
-  <h2>Warnings</h2>
-  <p>Be warned as your loan nears liquidation{escrow ? ' or its due date' : ''}.</p>
+  <h2>Get warned before liquidation{escrow ? ' or the due date' : ''}</h2>
   {#if net.notifier}
     {#key account}
-      <Subscribe notifier={net.notifier} {account} />
+      <Subscribe notifier={net.notifier} {account} {main} />
     {/key}
   {/if}
-  <label class="option"
-    ><input type="checkbox" checked={on} onchange={e => toggle(e.currentTarget)}> Notify me in this browser, only while Coffer is
-    open</label
-  >
+  {#if !isMobile()}
+    <p class="does">
+      <button type="button" class={{ main: main && !on && !net.notifier }} onclick={toggle}>
+        {on ? 'Stop warnings in this browser' : 'Warn me in this browser'}
+      </button>
+    </p>
+    <p class="small">This works only while Coffer is open.</p>
+  {:else if !net.notifier}
+    <!-- A page cannot notify a phone. -->
+    <p>This site cannot warn a phone. Open this page on a computer, or check it when prices fall.</p>
+    <p class="does"><Copy text={location.href} what="Copy this page’s link" {main} /></p>
+  {/if}
   {#if problem}
     <p class="says" role="alert">{problem}</p>
   {/if}
@@ -56,3 +72,9 @@ async function toggle(box: HTMLInputElement) {
     </details>
   {/if}
 </section>
+
+<style>
+section :global(.does) {
+  margin-block: var(--s2);
+}
+</style>

@@ -1,0 +1,25 @@
+<script lang="ts">
+// What a supplied balance has earned, and what a month brings at the current rate.
+import { earningsOf } from '../lib/earnings.ts'
+import { coins } from '../lib/format.ts'
+import type { Schemas } from '../lib/types.ts'
+
+/** Without a summary, as from nodes of earlier releases, only the estimate is shown. */
+const { summary, position }: { summary: Schemas['Summary'] | undefined; position: Schemas['Position'] } = $props()
+const { earned, lost, monthly } = $derived(earningsOf(position, summary))
+</script>
+
+{#if earned !== undefined}
+  <span>Earned so far: {summary?.complete ? '' : 'at least'} <b>{coins(earned, position)}</b></span>
+{/if}
+{#if lost}
+  <span class="danger">Your share of losses: {coins(lost, position, 'up')}</span>
+{/if}
+<small>{Number(monthly) > 0 ? `About ${coins(monthly, position)} a month at this rate` : 'It earns once others borrow it'}</small>
+
+<style>
+span,
+small {
+  display: block;
+}
+</style>

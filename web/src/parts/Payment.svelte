@@ -1,0 +1,119 @@
+<script lang="ts">
+// A verified address to pay: first as a link that opens a wallet, then to copy, and then as a QR code.
+import type { Asset } from 'coffer-sdk'
+import type { Snippet } from 'svelte'
+import { net } from '../lib/cluster.svelte.ts'
+import { draft } from '../lib/draft.svelte.ts'
+import { exact, when } from '../lib/format.ts'
+import { groups } from '../lib/groups.ts'
+import { paymentLink, paymentText } from '../lib/payment.ts'
+import type { qr } from '../lib/qr.ts'
+import { chainName, failure, onNetwork } from '../lib/words.ts'
+import Copy from './Copy.svelte'
+import Qr from './Qr.svelte'
+
+interface Props {
+  asset: Asset
+  address: string
+  amount: string | undefined
+  label: string
+  by: typeof qr
+  /** Whether paying is the page's next step. Otherwise there is no link, and no button is emphasized. */
+  invite: boolean
+  /** Connects a browser wallet that can pay. It takes the place of a link if the asset has none. */
+  connect?: (() => void) | undefined
+  /** Pays with test coins. */
+  faucet: (() => Promise<void>) | undefined
+  /** Further rows below the address. */
+  children?: Snippet
+}
+const { asset, address, amount, label, by, invite, connect, faucet, children }: Props = $props()
+
+const link = $derived(invite ? paymentLink(asset, address, amount) : undefined)
+const connects = $derived(invite && !link && connect !== undefined)
+const pay = $derived(`Pay ${amount ? `${exact(amount, asset)} ` : ''}with your wallet`)
+/** A link cannot report whether the wallet paid, and the wait for a block rarely exceeds this. */
+const remindMillis = 3_600_000
+const visit = $derived(draft(`link ${asset.id} ${address}`, { at: '' }))
+const opened = $derived(net.now - Number(visit.at) < remindMillis)
+
+let busy = $state(false)
+let sent = $state('')
+async function sendTestCoins() {
+  busy = true
+  sent = ''
+  sent = (await faucet?.().then(() => 'Sent. The transfer appears once it is in a block.', failure)) ?? ''
+  busy = false
+}
+</script>
+
+{#if link || connects || faucet}
+  <p class="does pay">
+    {#if faucet}
+      <button type="button" class={{ main: invite }} disabled={busy} onclick={sendTestCoins}>Send test coins</button>
+    {/if}
+    {#if link}
+      <a class={['button anywhere', { 'main large': !faucet && !opened }]} href={link} onclick={() => (visit.at = String(Date.now()))}>
+        {pay}</a
+      >
+    {:else if connects}
+      <button type="button" class={['anywhere', { 'main large': !faucet }]} onclick={connect}>{pay}</button>
+    {/if}
+  </p>
+{/if}
+<div role="status">
+  {#if sent}
+    <p class="small">{sent}</p>
+  {:else if opened}
+    <p class="says">
+      You opened your wallet at {when(Number(visit.at))}. <b>If you paid, do not pay again.</b> The transfer appears here once it is in a
+      block. If no wallet opened, copy the address.
+    </p>
+  {/if}
+</div>
+<div class="slip">
+  <dl>
+    {#if amount}
+      <dt>{label}</dt>
+      <dd class="big anywhere">{exact(amount, asset)}<span class="network">{onNetwork(asset)}</span></dd>
+    {/if}
+    <dt>Send to this address on {chainName(asset.chain)}</dt>
+    <dd class={['address', { hex: address.startsWith('0x'), hyphenated: address.includes('-') }]} data-address={address}>
+      {#each groups(address) as part, i (i)}
+        <span>{part}</span>
+      {/each}
+    </dd>
+    <dd class="does">
+      <Copy main={invite && !link && !connects && !faucet} text={address} what="Copy address" />
+      {#if amount}
+        <Copy text={amount} what="Copy amount" />
+      {/if}
+      {#if link && connect}
+        <button type="button" onclick={connect}>Use a browser wallet</button>
+      {/if}
+    </dd>
+    {@render children?.()}
+  </dl>
+  <Qr text={paymentText(asset, address, amount)} {by} />
+</div>
+
+<style>
+.pay {
+  margin-block: var(--s2);
+}
+.pay > * {
+  flex: auto;
+  text-align: center;
+  white-space: normal;
+}
+.slip {
+  margin-top: var(--s2);
+}
+.network {
+  font-size: var(--t3);
+  font-weight: 400;
+}
+.hyphenated {
+  column-gap: 0;
+}
+</style>
