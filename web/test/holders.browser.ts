@@ -8,7 +8,7 @@ import { assertAccessible, cluster, heading, origin, picture, rewrite, test, vis
 test('the Safety page leads with the reserves, and derives every vault that the ledger has', async () => {
   const { chains } = await read(await cluster(), '/v1/chains')
   const { page, done } = await visit('#/safety')
-  await page.getByRole('row', { name: /^USDT on Ethereum [\d,.]+ [\d,.]+ covered \d\d:\d\d$/ }).waitFor()
+  await page.getByRole('row', { name: /^USDT on Ethereum [\d,.]+ counted \d\d:\d\d [\d,.]+ covered$/ }).waitFor()
   assert.deepEqual((await page.locator('h2').allInnerTexts()).slice(0, 2), ['Reserves', 'Operators'])
   await page.getByText('Vault addresses').click()
   await page.getByText(/^Your browser derived/).waitFor()
@@ -60,7 +60,7 @@ test('reserves are those of one count, whatever the pool has received since', as
     await rewrite<Schemas['Status']>(page, /\/v1\/status/, s => Object.assign(s.custody.find(x => x.asset === 'btc') ?? {}, count))
   })
   await heading(page, /^Some reserves are missing/)
-  await page.getByRole('row', { name: 'BTC on Bitcoin 1 0.9 0.1 missing 4 Mar 2020, 12:00', exact: true }).waitFor()
+  await page.getByRole('row', { name: 'BTC on Bitcoin 1 counted 4 Mar 2020, 12:00 0.9 0.1 missing', exact: true }).waitFor()
   await assertAccessible(page)
   await done()
 })

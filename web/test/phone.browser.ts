@@ -252,7 +252,7 @@ test('a lender sees earnings, is told that supply secures no simple loan, and ca
   await button(page, 'Sign').click()
   await page.waitForURL(/#\/payout\//)
   await page.getByRole('link', { name: 'Account', exact: true }).click()
-  await heading(page, /^You have \$9,99\d\.\d\d supplied, which secures \$100\.\d\d of debt, and 1 separate loan\.$/)
+  await heading(page, /^You have 1 loan, and separately \$9,99\d\.\d\d supplied, which secures \$100\.\d\d of debt\.$/)
   await page.getByText('Your supply does not secure them.').waitFor()
   await assertMainAction(page, /^Repay$/)
   await picture(page, 'phone-account')

@@ -3,7 +3,7 @@
 import { untrack } from 'svelte'
 import { live } from '../lib/cluster.svelte.ts'
 import { bare, short, usd, when } from '../lib/format.ts'
-import { healthOf } from '../lib/health.ts'
+import { healthOf, inDanger } from '../lib/health.ts'
 import { isWallet, readPortfolio } from '../lib/mine.svelte.ts'
 import { hasDebt, isLoan, summary, totals } from '../lib/portfolio.ts'
 import { assetName, receiptPage, rememberedLoans } from '../lib/unsigned.ts'
@@ -35,8 +35,10 @@ const own = $derived(single ? !first?.loan?.receipt && first?.controllers.includ
 const who = $derived(own ? 'You have' : single ? 'This account has' : 'This wallet has')
 /** On a wallet's dashboard, a loan is one line that leads to its own page. */
 const detailed = $derived(holdings.filter(h => single || !isLoan(h.account)))
-const loans = $derived(single ? 0 : holdings.filter(h => summary(h.account)?.closed === false).length)
-const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separate loan' : 'loan') : '')
+const open = $derived(single ? [] : holdings.filter(h => summary(h.account)?.closed === false))
+const loans = $derived(open.length > 0 ? count(open.length, 'loan') : '')
+/** A loan in danger comes before the debt that the supply secures. */
+const loansFirst = $derived(open.some(h => inDanger(healthOf(h.account.health, data.value?.pools ?? []))))
 </script>
 
 {#if single && first}
@@ -50,13 +52,14 @@ const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separa
   {:else if detailed[0] && detailed.length === 1}
     {const { account } = $derived(detailed[0])}
     {const { supplied, owed } = $derived(totals(account, data.value.pools))}
-    {who} <b>{usd(supplied)}</b> supplied{#if hasDebt(account)}
+    {who} {loans && `${loans}, and separately`}
+    <b>{usd(supplied)}</b> supplied{#if hasDebt(account)}
       , which secures <b>{usd(owed, 'up')}</b> of debt
-    {/if}{separate && `, and ${separate}`}.
+    {/if}.
   {:else if detailed.length > 0}
-    {who} <b>{detailed.length} accounts</b>{separate && ` and ${separate}`}.
-  {:else if separate}
-    {who} <b>{separate}</b>.
+    {who} {loans && `${loans}, and separately`} <b>{detailed.length} accounts</b>.
+  {:else if loans}
+    {who} <b>{loans}</b>.
   {:else if single}
     There is <b>no account</b> with this ID.
   {:else if subject}
@@ -71,16 +74,22 @@ const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separa
     {#if holdings.some(h => h.account.health.unknown)}
       <p class="says">An oracle price is unavailable, so values may be incomplete.</p>
     {/if}
+    {#if loansFirst}
+      <Loans {pools} {holdings} separate={detailed.length > 0} />
+    {/if}
     {#each detailed.filter(h => !h.account.escrow && !h.account.loan?.receipt) as { account, activities } (account.id)}
       <div class="two">
         <div>
-          <Manage {c} {account} {activities} {pools}>
+          <Manage {c} {account} {activities} {pools} main={!loansFirst}>
+            {#if !account.loan}
+              <h2>Loan against {own ? 'your' : 'this'} supply</h2>
+            {/if}
             <Health shown={healthOf(account.health, pools)} />
           </Manage>
         </div>
       </div>
     {/each}
-    {#if !single || first?.escrow || first?.loan?.receipt}
+    {#if single ? first?.escrow || first?.loan?.receipt : !loansFirst}
       <Loans {pools} {holdings} separate={detailed.length > 0 && !single} />
     {/if}
     {#each holdings as { account } (account.id)}
@@ -95,7 +104,7 @@ const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separa
     {#each detailed as holding (holding.account.id)}
       <AccountDetails {c} {pools} {holding} />
     {/each}
-    {#if detailed.length === 0 && (loans === 0 || !subject)}
+    {#if detailed.length === 0 && (!loans || !subject)}
       <section class="part">
         <p>
           {single
@@ -106,7 +115,7 @@ const separate = $derived(loans > 0 ? count(loans, detailed.length > 0 ? 'separa
           {#if subject}
             <a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a>
           {:else}
-            <button type="button" class={{ main: loans === 0 }} onclick={() => (wallet.asking = true)}>Connect wallet</button>
+            <button type="button" class={{ main: !loans }} onclick={() => (wallet.asking = true)}>Connect wallet</button>
           {/if}
         </p>
       </section>

@@ -68,7 +68,7 @@ function choose({ action, pool, amount }: (typeof options)[number]) {
     {const { action, pool, amount, note } = $derived(option)}
     <button
       type="button"
-      class={{ main: main && i === 0 && !open && expected !== null && (urgent || !inDanger(shown)) }}
+      class={{ main: main && i === 0 && !open && expected !== null }}
       aria-pressed={open === action}
       onclick={() => choose(option)}
     >
@@ -80,7 +80,9 @@ function choose({ action, pool, amount }: (typeof options)[number]) {
     </button>
   {/each}
 </div>
-{#if options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
+{#if expected === null && main && !open}
+  <a class="button main" href="#/">Take a new loan</a>
+{:else if options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
   <p class="small">{options.every(option => option.amount) ? 'Either one' : 'This'} restores a health factor of {goodFrom}.</p>
 {/if}
 

@@ -31,6 +31,7 @@ const { asset, address, amount, label, by, invite, connect, faucet, children }: 
 
 const link = $derived(invite ? paymentLink(asset, address, amount) : undefined)
 const connects = $derived(invite && !link && connect !== undefined)
+const copies = $derived(invite && !link && !connects && !faucet)
 const pay = $derived(`Pay ${amount ? `${exact(amount, asset)} ` : ''}with your wallet`)
 /** A link cannot report whether the wallet paid, and the wait for a block rarely exceeds this. */
 const remindMillis = 3_600_000
@@ -47,7 +48,7 @@ async function sendTestCoins() {
 }
 </script>
 
-{#if link || connects || faucet}
+{#if invite || faucet}
   <p class="does pay">
     {#if faucet}
       <button type="button" class={{ main: invite }} disabled={busy} onclick={sendTestCoins}>Send test coins</button>
@@ -58,6 +59,8 @@ async function sendTestCoins() {
       >
     {:else if connects}
       <button type="button" class={['anywhere', { 'main large': !faucet }]} onclick={connect}>{pay}</button>
+    {:else if copies}
+      <Copy main text={address} what="Copy address" />
     {/if}
   </p>
 {/if}
@@ -84,7 +87,9 @@ async function sendTestCoins() {
       {/each}
     </dd>
     <dd class="does">
-      <Copy main={invite && !link && !connects && !faucet} text={address} what="Copy address" />
+      {#if !copies}
+        <Copy text={address} what="Copy address" />
+      {/if}
       {#if amount}
         <Copy text={amount} what="Copy amount" />
       {/if}
@@ -101,7 +106,7 @@ async function sendTestCoins() {
 .pay {
   margin-block: var(--s2);
 }
-.pay > * {
+.pay > :global(*) {
   flex: auto;
   text-align: center;
   white-space: normal;

@@ -25,7 +25,6 @@ const all = pools()
             <th>Asset</th>
             <th class="n">Must be held</th>
             <th class="n">Held</th>
-            <th class="n">Counted</th>
           </tr>
         </thead>
         <tbody>
@@ -41,7 +40,7 @@ const all = pools()
                   {/if}
                 </th>
                 {#if held.height > 0}
-                  <td class="n">{amount(r.required, p)}</td>
+                  <td class="n">{amount(r.required, p)}<small>{r.counted ? `counted ${when(r.counted)}` : ''}</small></td>
                   <td class="n">
                     <b>{amount(held.amount, p)}</b>
                     {#if Number(held.missing) > 0}
@@ -50,9 +49,8 @@ const all = pools()
                       <small>{r.covered ? 'covered' : 'not confirmed'}</small>
                     {/if}
                   </td>
-                  <td class="n">{r.counted ? when(r.counted) : 'unknown'}</td>
                 {:else}
-                  <td class="n" colspan="3">Not counted yet</td>
+                  <td class="n" colspan="2">Not counted yet</td>
                 {/if}
               </tr>
             {/if}
