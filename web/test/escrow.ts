@@ -116,7 +116,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await button(page, 'Sign with UniSat').waitFor()
   assert.match(await page.locator('dt:text-is("Interest") + dd').innerText(), /% a year\s+fixed/)
   await picture(page, 'escrow-prove', true)
-  await assertAccessible(page)
+  await assertMainAction(page, /^Sign with UniSat$/)
   tweaks = true
   await button(page, 'Sign with UniSat').click()
   await alert(page, /untweaked/)
@@ -184,7 +184,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
 
   await repayWithTestCoins(page)
   await heading(page, /^Repaid\. Release your 0\.5\sBTC/, 240_000)
-  await button(page, 'Release with UniSat').waitFor()
+  await assertMainAction(page, /^Release with UniSat$/)
   await picture(page, 'escrow-release', true)
   await button(page, 'Release with UniSat').click()
   await heading(page, /^Repaid\. The loan is closed/, 240_000)

@@ -201,7 +201,8 @@ test('the page explains a refunded payout and a refunded return', async () => {
     await rewrite<LoanAccount>(page, receipt.account, ({ loan, health }) => {
       Object.assign(loan, { phase: 'GRANTED', outflow })
       if (owed === '0') Object.assign(loan.autoReturn?.collateral ?? {}, { state: 'WAITING', retryAt: new Date(Date.now() + 86_400_000) })
-      for (const p of health.positions) Object.assign(p, p.pool === 'btc' && { supplied: '10000000' }, p.pool === asked.pool && { owed })
+      for (const p of health.positions)
+        Object.assign(p, p.pool === 'btc' && { supplied: '10000000', collateral: '10000000' }, p.pool === asked.pool && { owed })
     })
   })
   await heading(page, /^The loan could not be paid out\. Repay the remaining 0\.01/)

@@ -89,16 +89,23 @@ async function upload(input: HTMLInputElement) {
   if (file) exchange?.answer(new Uint8Array(await file.arrayBuffer()))
   input.value = ''
 }
+
+/** For an existing loan, signing is the page's next step. An outside wallet's form has its own button. */
+const leads = $derived(key !== undefined && !outside)
 </script>
 
 <p class="does">
-  {#each found as f (f.name)}
-    <button type="button" onclick={() => choose(f.name, () => installed(f))}><WalletIcon icon={iconOf(f)} />{verb} {f.name}</button>
+  {#each found as f, i (f.name)}
+    <button type="button" class={{ main: leads && i === 0 }} onclick={() => choose(f.name, () => installed(f))}>
+      <WalletIcon icon={iconOf(f)} />{verb} {f.name}
+    </button>
   {/each}
   {#if testnet.confirmed}
     <button type="button" onclick={() => choose('the test key', testKey)}>{verb} a test key</button>
   {/if}
-  <button type="button" aria-expanded={outside} onclick={openOutside}>{verb} another wallet</button>
+  <button type="button" class={{ main: leads && found.length === 0 }} aria-expanded={outside} onclick={openOutside}>
+    {verb} another wallet
+  </button>
 </p>
 {#if asking}
   <p class="says" role="status">Confirm in {asking}.</p>

@@ -10,7 +10,7 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
 const rest = $derived(`${view.reduced ? 'remaining ' : ''}${ticker(view.give)}`)
 </script>
 
-<h1>
+<h1 class="loan">
   {#if view.missing && view.unseen}
     Your <b>{coins(view.unseen, view.give)}</b> transfer is on its way.
   {:else if view.missing && asked}

@@ -54,7 +54,7 @@ const label = (value: number) => (value === Number(liquidationPrice) ? '' : pric
         <path class="prices" d={chart.path} />
       </svg>
       {#if liquidationPrice && chart.levelY !== undefined}
-        <span class={['label danger', { above: chart.levelY > 50 }]} style:top="{chart.levelY}%">
+        <span class={['label danger', { above: chart.levelY > 80 }]} style:top="{chart.levelY}%">
           Liquidation price {price(liquidationPrice, 'up')}
         </span>
       {/if}

@@ -40,8 +40,8 @@ const all = pools()
                   {/if}
                 </th>
                 {#if held.height > 0}
-                  <td class="n">{amount(r.required, p)}<small>{r.counted ? `counted ${when(r.counted)}` : ''}</small></td>
-                  <td class="n">
+                  <td class="n anywhere">{amount(r.required, p)}<small>{r.counted ? `counted ${when(r.counted)}` : ''}</small></td>
+                  <td class="n anywhere">
                     <b>{amount(held.amount, p)}</b>
                     {#if Number(held.missing) > 0}
                       <small class="danger">{amount(held.missing, p, 'up')} missing</small>
