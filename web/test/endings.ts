@@ -141,7 +141,9 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
   assert.equal(await page.locator('[data-address]').getAttribute('data-address'), taproot)
   assert.equal(await term(page, 'Borrow APY'), `${percent(preview.poolAfter?.borrowApy ?? '', 'up')} variable`)
   await inspect(page, 'deposit', /^Send test coins$/)
-  const shown = (await text(page)).replace(await text(page, '[data-address]'), 'address')
+  // The connected wallet is not the borrower's, so the page begins with the addresses to check.
+  const checked = await text(page, '.says:has-text("Pay only if")')
+  const shown = (await text(page)).replace(await text(page, '[data-address]'), 'address').replace(checked, '')
   assert.ok(shown.split(' ').length < 130, shown)
   assert.match(shown, /not insured.*Send only BTC.*Lightning/i)
 

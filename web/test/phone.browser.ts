@@ -80,7 +80,7 @@ const restored = (page: Page) => page.locator('.health', { hasText: /^1\.5\d Goo
 test('a borrower pays by a link, finds the loan again, rescues it with collateral and repays it', async () => {
   const { page, done } = await onPhone()
   const to = ethereumKey().address
-  await page.getByText(/^Coffer lends .* A loan arrives about 1 hour after you send the BTC\.$/s).waitFor()
+  await page.getByText(/^Coffer lends .* It pays out a loan about 1 hour after you send the BTC\.$/s).waitFor()
   await openLoan(page, '740', to) // Its health factor is 1.08.
   await page.getByLabel('I accept the risk of liquidation').check()
   await button(page, 'Open loan').click()

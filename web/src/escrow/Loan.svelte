@@ -4,7 +4,6 @@ import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk
 import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
 import { tick } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { draft } from '../lib/draft.svelte.ts'
 import { coins, day, price, short, when } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import Claimables from '../parts/Claimables.svelte'
@@ -39,13 +38,13 @@ const [before, emphasized, after, explanation] = $derived(view ? headline(view) 
 const terms = $derived(JSON.stringify([view?.loan.terms, view?.loan.signedCollateral]))
 /** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
 const lied = $derived(/_MISMATCH$|^INVALID_ANSWER$/.test(Object(data.failed).code))
-const chosen = draft(`manage ${id}`, { action: '' })
+let action = $state('')
 /** While the escrow's address can appear, the page leaves out the account's activities and claims, which hold a node's text. */
-const funding = $derived(view?.waits || (view?.active && chosen.action === 'add'))
+const funding = $derived(view?.waits || (view?.active && action === 'add'))
 
 let form = $state<HTMLElement>()
-async function open(action: string) {
-  chosen.action = action
+async function open(name: string) {
+  action = name
   await tick()
   form?.scrollIntoView()
 }
@@ -111,21 +110,21 @@ async function open(action: string) {
                 pools={v.pools}
                 debt={take}
                 collateral={bitcoin}
-                open={chosen.action}
+                open={action}
                 onopen={open}
               />
               <div bind:this={form}>
-                {#if chosen.action === 'add' && lacksProof(v.c, loan)}
+                {#if action === 'add' && lacksProof(v.c, loan)}
                   <p class="says">
                     After a key rotation, this browser cannot verify the escrow’s address. Use the browser in which you funded the loan, or
                     the address in your saved recovery kit.
                   </p>
-                {:else if chosen.action === 'add'}
+                {:else if action === 'add'}
                   <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
                   {#key terms}
                     <Funding c={v.c} {loan} topUp />
                   {/key}
-                {:else if chosen.action}
+                {:else if action}
                   <Repay c={v.c} account={v.account} activities={v.activities} pools={v.pools} pool={take} />
                 {/if}
               </div>

@@ -8,6 +8,7 @@ import { isDue } from './leftovers.ts'
 import { liquidationPrices } from './loan-risk.ts'
 import { apyAfter } from './markets.ts'
 import { isOnItsWay, positionIn } from './position.ts'
+import { wouldSuspend } from './rescue.ts'
 import { ending, type Summary, wasLiquidated } from './story.ts'
 
 export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
@@ -74,6 +75,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
     /** What has yet to be sent, after the transfers that are on their way. */
     missing: waits && Number(l.missing) > 0 ? l.missing : undefined,
+    /** Why a loan that has its collateral is not granted yet. */
+    obstacle: waits && !Number(l.missing) && l.status !== 'confirming' ? l.waits : undefined,
     worth: waits ? will.collateralValue : h.collateralValue,
     ltvBps: waits ? will.ltvBps : h.ltvBps,
     health: waits ? will.healthFactorShown : healthOf(h, v.pools),
@@ -93,7 +96,10 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
  * The page's main action. A loan that needs nothing from its borrower leads to its returning collateral, or to a new loan.
  */
 export function nextStep(view: LoanPage) {
-  if (view.missing && !view.unseen) return [view.give, view.take].some(isHalted) ? 'wait' : 'deposit'
+  if (view.missing && !view.unseen) {
+    if ([view.give, view.take].some(isHalted)) return 'wait'
+    return wouldSuspend(view.account, view.give, view.missing) ? 'full' : 'deposit'
+  }
   if (view.waits) return 'warnings'
   if (view.runs && (!view.remainder || view.remainder.waits))
     return view.paid || view.unpaid || inDanger(view.health) ? 'manage' : 'warnings'

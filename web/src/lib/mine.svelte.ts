@@ -1,8 +1,8 @@
 /** The connected wallet's account, which may not be open yet, and all pools. */
 import { account, accountOf, accountsOf, activities, type Coffer, CofferError, pools, read } from 'coffer-sdk'
-import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import type { Live } from './cluster.svelte.ts'
+import { findLoan } from './find-loan.ts'
 import type { Holding } from './portfolio.ts'
 import type { Schemas } from './types.ts'
 import { rememberedLoans } from './unsigned.ts'
@@ -49,11 +49,11 @@ export async function idOf(c: Coffer, signer: string | undefined): Promise<strin
 async function readHolding(c: Coffer, named: string | Receipt, withActivities = true): Promise<Holding | undefined> {
   const [id, receipt] = typeof named === 'string' ? [named] : [named.account, named]
   try {
-    const [a, list] = await Promise.all([
-      receipt ? unsignedLoan(c, receipt) : account(c, id),
-      withActivities ? activities(c, id) : undefined,
-    ])
-    return a && { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
+    // A receipt's loan is looked up first, because that may change the node.
+    const found = receipt && (await findLoan(c, receipt))
+    if (receipt && !found) return undefined
+    const [a, list] = await Promise.all([found ?? account(c, id), withActivities ? activities(c, id) : undefined])
+    return { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
   } catch (error) {
     if (error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT') return undefined
     throw error

@@ -19,7 +19,7 @@ export function transferTerms(account: Account, pool: Pool, action: 'add' | 'rep
 /** Whether the pool would suspend a deposit instead of counting it as collateral. */
 export function wouldSuspend(account: Account, pool: Pool, amount: string): boolean {
   // With these two codes, only the fee is unknown.
-  const blocked = !['', 'HALTED', 'PRICE_STALE'].includes(positionIn(account, pool.id)?.topUp?.blocked ?? '')
+  const blocked = !['', 'HALTED', 'PRICE_STALE'].includes((account.loan?.deposit ?? positionIn(account, pool.id)?.topUp)?.blocked ?? '')
   return blocked || pool.paused || pool.frozen || Number(amount) > Number(maxDeposit(pool) ?? amount)
 }
 
@@ -68,6 +68,8 @@ export function amountToRestore(action: 'add' | 'repay', pool: Pool, account: Ac
   const units = (amount = '0') => toUnits(amount, pool.decimals)
   const most = action === 'add' ? 2n ** 100n : units(positionIn(account, pool.id)?.fullRepay)
   if (account.health.unknown || most === 0n || suffices(0n) || (action === 'add' && (account.escrow || !suffices(most)))) return undefined
+  // An escrow loan that is due can be liquidated until it is repaid in full.
+  if (account.escrow && account.escrow.height >= account.escrow.dueHeight) return toDecimal(most, pool.decimals)
   const { fee, minimum } = transferTerms(account, pool, action)
   const needed = smallest(most, suffices) + units(fee)
   return toDecimal(least(roundUp(greatest(needed, units(minimum))), most), pool.decimals)

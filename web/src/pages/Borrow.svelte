@@ -190,7 +190,7 @@ function next() {
 <p class="about">
   Coffer lends across blockchains, from pools that several operators hold together.
   {#if collateralAsset}
-    A loan arrives {depositWait(collateralAsset, depth(collateralAsset.id))} after you send the {ticker(collateralAsset)}.
+    It pays out a loan {depositWait(collateralAsset, depth(collateralAsset.id))} after you send the {ticker(collateralAsset)}.
   {/if}
 </p>
 

@@ -55,6 +55,9 @@ $effect(() => {
   if (net.client) void rates(net.client).then(r => (past = r))
 })
 
+/** The pools that pay interest come first. Sorting by rate would move rows beneath the user's finger. */
+const earns = (p: Pool) => Number(Number(p.borrowed) > 0)
+
 /** Test coins worth about 10,000 USD. */
 const gift = (p: Pool) => String(Number((10_000 / Number(p.price?.low || 1)).toPrecision(1)))
 
@@ -103,10 +106,9 @@ function open() {
           <p>This wallet has no account yet. Sign one message to open it. This is free and moves no funds.</p>
           <p class="does"><button type="button" class="main" onclick={open}>Open an account</button></p>
         {:else if doing === 'deposit'}
+          <p>It is lent to borrowers, and earns <b>{percent(pool.supplyApy)} APY</b> now.</p>
           <Slip c={v.c} account={v.id} pool={pool.id} purpose="supply" least={pool.minDeposit} fee={pool.depositFee} gift={gift(pool)} />
-          <p class="small">
-            You can reuse this address. Your supply is lent to borrowers. It secures only what you borrow against it, and no simple loan.
-          </p>
+          <p class="small">You can reuse this address. Your supply secures only what you borrow against it, and no simple loan.</p>
           <EscrowExposure pool={pool.id} />
         {:else}
           <PayOut action="Withdraw" account={v.id} health={v.account.health} {pool} most={position?.maxWithdraw ?? '0'} />
@@ -149,6 +151,6 @@ function open() {
         </div>
       {/if}
     {/if}
-    <MarketTable pools={v.pools} onsupply={id => choose(id, 'deposit')} />
+    <MarketTable pools={[...v.pools].sort((a, b) => earns(b) - earns(a))} onsupply={id => choose(id, 'deposit')} />
   {/snippet}
 </Fresh>

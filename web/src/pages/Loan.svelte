@@ -1,23 +1,25 @@
 <script lang="ts">
 import { account, activities, pools as readPools, summary as readSummary } from 'coffer-sdk'
-import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
 import { live } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
+import { findLoan } from '../lib/find-loan.ts'
 import { coins, price, short, ticker, when } from '../lib/format.ts'
 import { title } from '../lib/journey.ts'
 import { type LoanPage, loanPage, nextStep } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
 import { isRemembered } from '../lib/receipts.svelte.ts'
 import { route } from '../lib/route.svelte.ts'
-import { unseenCollateral } from '../lib/transfers.svelte.ts'
+import { isSent, unseenCollateral } from '../lib/transfers.svelte.ts'
 import { verifiedPage } from '../lib/unsigned.ts'
+import { walletOf } from '../lib/wallet.svelte.ts'
 import { refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Leftovers from '../parts/Leftovers.svelte'
 import Line from '../parts/Line.svelte'
+import LoanAddresses from '../parts/LoanAddresses.svelte'
 import LoanBalances from '../parts/LoanBalances.svelte'
 import LoanDeposit from '../parts/LoanDeposit.svelte'
 import LoanHalt from '../parts/LoanHalt.svelte'
@@ -32,7 +34,6 @@ import SaveReceipt from '../parts/SaveReceipt.svelte'
 import ThresholdCut from '../parts/ThresholdCut.svelte'
 import Transfers from '../parts/Transfers.svelte'
 import UnsignedReturn from '../parts/UnsignedReturn.svelte'
-import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 import Warnings from '../parts/Warnings.svelte'
 
 /** The verified receipt of an unsigned loan. It must not change. */
@@ -43,7 +44,7 @@ let payout: Payout | undefined
 const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const [list, pools] = await Promise.all([activities(c, id), readPools(c)])
   // The account is read last, so that its amounts to send allow for every transfer that the page lists.
-  const a = await (receipt ? unsignedLoan(c, receipt) : account(c, id))
+  const a = await (receipt ? findLoan(c, receipt) : account(c, id))
   if (!a) throw new Error('The node does not have this loan.')
   const outflow = a.loan?.outflow
   // A node may lack an archived payout, and the loan must stay manageable without it.
@@ -69,9 +70,11 @@ $effect(() => {
   if (page) location.replace(page)
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
-const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
+const unseen = $derived(isSent(transfer) ? transfer?.amount : undefined)
 const view = $derived(data.value && loanPage(data.value, unseen, terms.value, summary))
 const addresses = $derived(receipt?.terms ?? view?.addresses)
+/** Anybody can name a wallet as the return address of an unsigned loan, so only its stored receipt makes it the user's own. */
+const own = $derived(receipt ? remembered : data.value?.account.controllers.some(walletOf))
 const tab = $derived.by(() => {
   if (!view) return 'Loan'
   if (!view.runs) return view.ending ?? 'Expired'
@@ -85,20 +88,18 @@ const tab = $derived.by(() => {
 
 {#snippet progress(view: LoanPage)}
   <section class="part" aria-label="Progress">
-    <Line stops={view.stops} />
-    {#if view.waits && !view.missing && view.loan.waits && view.loan.status !== 'confirming'}
-      <p class="says">
-        The loan cannot be granted yet. {refusal(view.loan.waits)} If it is not granted by {when(view.loan.until)}, your collateral is
-        returned.
-      </p>
+    {#if view.obstacle}
+      <p class="says">{refusal(view.obstacle)} If the loan is not granted by {when(view.loan.until)}, your collateral is returned.</p>
+    {:else}
+      <Line stops={view.stops} />
     {/if}
   </section>
 {/snippet}
 
 <!-- It precedes every way to pay a loan that may be a stranger's. -->
 {#snippet check({ c }: LoanPage)}
-  {#if receipt && !remembered}
-    <UnsignedTerms {c} terms={receipt.terms} warn />
+  {#if addresses && !own}
+    <LoanAddresses {c} terms={addresses} unsigned={receipt !== undefined} warn />
   {/if}
 {/snippet}
 
@@ -127,6 +128,9 @@ const tab = $derived.by(() => {
         <div>
           {#if next === 'wait'}
             <LoanHalt {view} />
+          {:else if next === 'full'}
+            <p class="says"><b>Do not send it now.</b> The pool cannot take this collateral, and you owe nothing.</p>
+            <a class="button main" href="#/">Choose other collateral</a>
           {:else if next === 'warnings'}
             {@render progress(view)}
             <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} main />
@@ -137,7 +141,12 @@ const tab = $derived.by(() => {
             {/if}
             <Transfers c={v.c} account={id} activities={v.activities} />
             {@render check(view)}
-            <LoanDeposit {view} confirmed={addresses !== undefined} asked={transfer !== undefined} invite={next !== 'wait'} />
+            <LoanDeposit
+              {view}
+              confirmed={addresses !== undefined}
+              asked={transfer !== undefined}
+              invite={next !== 'wait' && next !== 'full'}
+            />
           {:else if view.remainder}
             <Remainder {view} waits={view.remainder.waits} />
           {:else if receipt && !view.runs}
@@ -200,7 +209,7 @@ const tab = $derived.by(() => {
           {#if receipt && (remembered || !(view.missing || manageable))}
             <section class="part">
               <h2>Addresses</h2>
-              <UnsignedTerms c={v.c} terms={receipt.terms} />
+              <LoanAddresses c={v.c} terms={receipt.terms} />
             </section>
           {/if}
           <p class="small help">

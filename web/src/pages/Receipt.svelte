@@ -1,8 +1,8 @@
 <script lang="ts">
 // The unsigned loan whose receipt is in the URL.
-import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { live } from '../lib/cluster.svelte.ts'
+import { findLoan } from '../lib/find-loan.ts'
 import Fresh from '../parts/Fresh.svelte'
 import RestoreLoan from '../parts/RestoreLoan.svelte'
 import Loan from './Loan.svelte'
@@ -10,7 +10,7 @@ import Loan from './Loan.svelte'
 const { hash } = location
 const data = live([], async c => {
   const receipt = parseReceipt(c, hash)
-  return { c, receipt, exists: (await unsignedLoan(c, receipt)) !== undefined }
+  return { c, receipt, exists: (await findLoan(c, receipt)) !== undefined }
 })
 </script>
 

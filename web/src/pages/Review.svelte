@@ -12,10 +12,10 @@ import type { LoanAsk } from '../lib/try.ts'
 import { assetName, receiptPage } from '../lib/unsigned.ts'
 import { failure, fromNode } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
+import LoanAddresses from '../parts/LoanAddresses.svelte'
 import Outcome from '../parts/Outcome.svelte'
 import RiskConsent from '../parts/RiskConsent.svelte'
 import UnsignedLimits from '../parts/UnsignedLimits.svelte'
-import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 
 const { review } = draft('borrow', { review: '' })
 const entered = review ? (JSON.parse(review) as LoanAsk) : undefined
@@ -72,7 +72,7 @@ async function open() {
 {#if c && ask}
   <div class="two review">
     <section class="part">
-      <UnsignedTerms {c} terms={receipt?.terms ?? ask} />
+      <LoanAddresses {c} terms={receipt?.terms ?? ask} />
       <UnsignedLimits terms={receipt?.terms ?? ask} />
     </section>
     <aside class="part">

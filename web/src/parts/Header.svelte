@@ -8,7 +8,7 @@ import { failure } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 const pages = [
-  ['', 'Borrow', ['escrow', 'loan', 'receipt', 'review', 'sign', 'supply-loan']],
+  ['', 'Borrow', ['escrow', 'loan', 'receipt', 'review', 'supply-loan']],
   ['earn', 'Earn', []],
   ['account', 'Account', []],
   ['market', 'Markets', []],

@@ -4,7 +4,7 @@ import type { Pool } from 'coffer-sdk'
 import { liveWait } from '../lib/finality.svelte.ts'
 import { exact, health as shownHealth } from '../lib/format.ts'
 import { goodFrom, healthOf, inDanger } from '../lib/health.ts'
-import { factorAfter, positionIn } from '../lib/position.ts'
+import { type Change, factorAfter, positionIn } from '../lib/position.ts'
 import { amountToRestore, pendingChanges, wouldSuspend } from '../lib/rescue.ts'
 import { transferForm } from '../lib/transfer-forms.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -28,16 +28,24 @@ const { account, activities, pools, debt, collateral, open, main = true, onopen 
 const wait = liveWait()
 const shown = $derived(healthOf(account.health, pools))
 const pending = $derived(pendingChanges(account, activities, pools))
-/** The health factor once the pending transfers count, or null if they clear the debt. */
+const waitOf = ({ pool }: Change) => wait(pools.find(p => p.id === pool) ?? debt)
+/** A transfer that a halt or an outage holds back may come too late, so it does not end the rescue. */
+const timely = $derived(pending.filter(change => !waitOf(change).delayed))
+const held = $derived(pending.find(change => !timely.includes(change)))
+/** The health factor once the timely transfers count, or null if they clear the debt. */
 const expected = $derived.by(() => {
-  const factor = pending.length > 0 && !account.health.unknown ? factorAfter(account.health, pools, pending) : undefined
+  const factor = timely.length > 0 && !account.health.unknown ? factorAfter(account.health, pools, timely) : undefined
   return factor === undefined ? shown : factor === null ? null : shownHealth(factor)
 })
 const urgent = $derived(inDanger(shown) && inDanger(expected))
+/** The borrower has sent all that is needed. */
+const settled = $derived(expected === null || (inDanger(shown) && !urgent))
+const leads = $derived(main && (urgent ? open !== 'add' && open !== 'repay' : !open))
 
 const options = $derived.by(() => {
   const option = (action: 'add' | 'repay', pool: Pool) => {
-    const amount = urgent ? amountToRestore(action, pool, account, pools, pending) : undefined
+    const counted = pending.filter(change => timely.includes(change) || change.pool === pool.id)
+    const amount = urgent ? amountToRestore(action, pool, account, pools, counted) : undefined
     const suspended = action === 'add' && amount !== undefined && wouldSuspend(account, pool, amount)
     const { text, delayed } = wait(pool)
     const note = suspended ? 'The pool cannot take enough now' : `Counts ${text}`
@@ -47,31 +55,50 @@ const options = $derived.by(() => {
   return !add ? [repay] : urgent && add.amount && (add.works || !repay.works) ? [add, repay] : [repay, add]
 })
 
-function choose({ action, pool, amount }: (typeof options)[number]) {
-  const { form, much } = transferForm(action, account.id, pool.id, activities)
-  if (amount) much.value = amount
-  if (amount || open !== action) form.inPart = amount !== undefined && amount !== positionIn(account, pool.id)?.fullRepay
-  onopen(action)
+type Option = (typeof options)[number]
+const formOf = ({ action, pool }: Option) => transferForm(action, account.id, pool.id, activities)
+
+function fill(option: Option, amount: string) {
+  const { form, much } = formOf(option)
+  much.value = amount
+  form.suggested = amount
+  form.inPart = amount !== positionIn(account, option.pool.id)?.fullRepay
 }
+
+function choose(option: Option) {
+  if (option.amount) fill(option, option.amount)
+  else if (open !== option.action) formOf(option).form.inPart = false
+  onopen(option.action)
+}
+
+// An open form follows the prices, unless the user has chosen another amount.
+$effect(() => {
+  const option = options.find(({ action }) => action === open)
+  if (!option?.amount) return
+  const { form, much } = formOf(option)
+  const untouched = much.value === form.suggested && (option.action === 'add' || form.inPart)
+  if (untouched && form.suggested !== '' && form.suggested !== option.amount) fill(option, option.amount)
+})
 </script>
 
 <LowHealth {shown} delay={account.health.liquidationDelay} />
-{#if pending.length > 0 && !account.health.unknown}
+{#if held}
+  <p class="says" role="status">A transfer that you have sent counts {waitOf(held).text}.</p>
+{:else if timely[0] && !account.health.unknown}
   <p class="says" role="status">
     {expected === null
       ? 'Your repayment is on its way and covers the debt.'
-      : `Your pending transfers raise the health factor to ${expected}.`}
+      : `What you have sent raises the health factor to ${expected}.`}
+    {timely.length === 1 ? `Such a transfer counts ${waitOf(timely[0]).text}.` : ''}
   </p>
+{/if}
+{#if settled && leads}
+  <a class="button main" href="#/account/{account.id}">Track your transfer</a>
 {/if}
 <div class={['actions', { urgent }]}>
   {#each options as option, i (option.action)}
     {const { action, pool, amount, note } = $derived(option)}
-    <button
-      type="button"
-      class={{ main: main && i === 0 && !open && expected !== null }}
-      aria-pressed={open === action}
-      onclick={() => choose(option)}
-    >
+    <button type="button" class={{ main: leads && i === 0 && !settled }} aria-pressed={open === action} onclick={() => choose(option)}>
       {action === 'add' ? 'Add' : 'Repay'}
       {amount ? exact(amount, pool) + which(pool) : action === 'add' ? 'collateral' : ''}
       {#if urgent}
@@ -80,9 +107,7 @@ function choose({ action, pool, amount }: (typeof options)[number]) {
     </button>
   {/each}
 </div>
-{#if expected === null && main && !open}
-  <a class="button main" href="#/">Take a new loan</a>
-{:else if options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
+{#if options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
   <p class="small">{options.every(option => option.amount) ? 'Either one' : 'This'} restores a health factor of {goodFrom}.</p>
 {/if}
 

@@ -19,6 +19,8 @@ const rest = $derived(`${view.reduced ? 'remaining ' : ''}${ticker(view.give)}`)
     {view.sent ? 'Send another' : 'Send'}
     <b class="wrap anywhere">{exact(view.missing, view.give)}</b>{onNetwork(view.give)} to borrow
     <b>{coins(view.loan.amount, view.take)}</b>{which(view.take)}.
+  {:else if view.obstacle}
+    Your <b>{coins(view.loan.amount, view.take)}</b> loan cannot be granted yet.
   {:else if view.waits}
     Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan is paid
     next.

@@ -38,8 +38,10 @@ type Action = 'repay' | 'add' | keyof typeof requests
 const names = Object.keys(requests) as (keyof typeof requests)[]
 
 const key = $props.id()
-const chosen = $derived(draft(`manage ${account.id}`, { action: '' as Action | '', debt: '', collateral: '' }))
-const action = $derived(chosen.action)
+const chosen = $derived(draft(`manage ${account.id}`, { request: '' as keyof typeof requests | '', debt: '', collateral: '' }))
+/** A request's form stays open for the way back from signing. That of a transfer does not, because it would hide the main action. */
+let transfer = $state<'repay' | 'add'>()
+const action = $derived(transfer ?? chosen.request)
 const own = $derived(account.controllers.includes(wallet.current?.signer ?? ''))
 
 /** The pools of one side of the account, with the most valuable position first. */
@@ -64,7 +66,8 @@ let more = $state(untrack(() => action in requests))
 let form = $state<HTMLElement>()
 async function open(name: Action) {
   // The assets are fixed, so that a change of prices does not switch the form while it is open.
-  Object.assign(chosen, { action: name, debt: debt?.id })
+  transfer = name === 'repay' || name === 'add' ? name : undefined
+  Object.assign(chosen, { request: transfer ? '' : name, debt: debt?.id })
   chosen.collateral = collateral?.id ?? ''
   await tick()
   form?.scrollIntoView()

@@ -76,23 +76,25 @@ const after = $derived(risk ? (risk.shown ?? 'Unknown') : preview.after && facto
     <dt>From your supply</dt>
     <dd>{coins(preview.repaidFromSupply, payout.asset)}<small>repays debt immediately</small></dd>
   {/if}
-  <dt>Health factor</dt>
-  <dd>
-    {#if after && command.action === 'Repay with collateral'}
-      {before}<small>It changes when the offer is filled.</small>
-    {:else if !after || after === before}
-      {before}
-    {:else}
-      {#if !command.action.startsWith('Open')}
-        {before} <span aria-hidden="true">→</span><span class="out">before, and afterwards</span>
-      {/if}
-      {#if Number(after) > 0}
-        <Rating shown={after} />
+  {#if before !== 'No debt' || (after && after !== before)}
+    <dt>Health factor</dt>
+    <dd>
+      {#if after && command.action === 'Repay with collateral'}
+        {before}<small>It changes when the offer is filled.</small>
+      {:else if !after || after === before}
+        {before}
       {:else}
-        <strong>{after}</strong>
+        {#if !command.action.startsWith('Open')}
+          {before} <span aria-hidden="true">→</span><span class="out">before, and afterwards</span>
+        {/if}
+        {#if Number(after) > 0}
+          <Rating shown={after} />
+        {:else}
+          <strong>{after}</strong>
+        {/if}
       {/if}
-    {/if}
-  </dd>
+    </dd>
+  {/if}
   {#if escrow}
     <dt>Due</dt>
     <dd>around {day(escrow.dueAt)}<small>then even a healthy loan can be liquidated</small></dd>

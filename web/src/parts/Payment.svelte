@@ -2,9 +2,7 @@
 // A verified address to pay: first as a link that opens a wallet, then to copy, and then as a QR code.
 import type { Asset } from 'coffer-sdk'
 import type { Snippet } from 'svelte'
-import { net } from '../lib/cluster.svelte.ts'
-import { draft } from '../lib/draft.svelte.ts'
-import { exact, when } from '../lib/format.ts'
+import { exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
 import { paymentLink, paymentText } from '../lib/payment.ts'
 import type { qr } from '../lib/qr.ts'
@@ -20,6 +18,9 @@ interface Props {
   by: typeof qr
   /** Whether paying is the page's next step. Otherwise there is no link, and no button is emphasized. */
   invite: boolean
+  onlink?: () => void
+  /** The link was followed. It stays, because a wallet may not have opened, but is no longer the main action. */
+  opened?: boolean
   /** Connects a browser wallet that can pay. It takes the place of a link if the asset has none. */
   connect?: (() => void) | undefined
   /** Pays with test coins. */
@@ -27,16 +28,12 @@ interface Props {
   /** Further rows below the address. */
   children?: Snippet
 }
-const { asset, address, amount, label, by, invite, connect, faucet, children }: Props = $props()
+const { asset, address, amount, label, by, invite, onlink, opened = false, connect, faucet, children }: Props = $props()
 
 const link = $derived(invite ? paymentLink(asset, address, amount) : undefined)
 const connects = $derived(invite && !link && connect !== undefined)
 const copies = $derived(invite && !link && !connects && !faucet)
 const pay = $derived(`Pay ${amount ? `${exact(amount, asset)} ` : ''}with your wallet`)
-/** A link cannot report whether the wallet paid, and the wait for a block rarely exceeds this. */
-const remindMillis = 3_600_000
-const visit = $derived(draft(`link ${asset.id} ${address}`, { at: '' }))
-const opened = $derived(net.now - Number(visit.at) < remindMillis)
 
 let busy = $state(false)
 let sent = $state('')
@@ -51,12 +48,10 @@ async function sendTestCoins() {
 {#if invite || faucet}
   <p class="does pay">
     {#if faucet}
-      <button type="button" class={{ main: invite }} disabled={busy} onclick={sendTestCoins}>Send test coins</button>
+      <button type="button" class={{ main: invite && !opened }} disabled={busy} onclick={sendTestCoins}>Send test coins</button>
     {/if}
     {#if link}
-      <a class={['button anywhere', { 'main large': !faucet && !opened }]} href={link} onclick={() => (visit.at = String(Date.now()))}>
-        {pay}</a
-      >
+      <a class={['button anywhere', { 'main large': !faucet && !opened }]} href={link} onclick={onlink}> {pay}</a>
     {:else if connects}
       <button type="button" class={['anywhere', { 'main large': !faucet }]} onclick={connect}>{pay}</button>
     {:else if copies}
@@ -64,16 +59,7 @@ async function sendTestCoins() {
     {/if}
   </p>
 {/if}
-<div role="status">
-  {#if sent}
-    <p class="small">{sent}</p>
-  {:else if opened}
-    <p class="says">
-      You opened your wallet at {when(Number(visit.at))}. <b>If you paid, do not pay again.</b> The transfer appears here once it is in a
-      block. If no wallet opened, copy the address.
-    </p>
-  {/if}
-</div>
+<p class="small" role="status">{sent}</p>
 <div class="slip">
   <dl>
     {#if amount}

@@ -4,8 +4,8 @@ import type { Coffer } from 'coffer-sdk'
 import { restoreUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { failure } from '../lib/words.ts'
+import LoanAddresses from './LoanAddresses.svelte'
 import SaveReceipt from './SaveReceipt.svelte'
-import UnsignedTerms from './UnsignedTerms.svelte'
 
 const { c, receipt, onrestored }: { c: Coffer; receipt: Receipt; onrestored: () => Promise<void> } = $props()
 
@@ -37,7 +37,7 @@ async function restore() {
       <p class="says" role="alert">{failed}</p>
     {/if}
     <p class="does"><button type="button" class="main" disabled={busy} onclick={restore}>Restore loan</button></p>
-    <UnsignedTerms {c} terms={receipt.terms} />
+    <LoanAddresses {c} terms={receipt.terms} />
   </section>
   <SaveReceipt {c} {receipt} />
 </div>

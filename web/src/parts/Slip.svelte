@@ -165,47 +165,51 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
           {outcome}
           bind:custom
         >
-          {#if !net.pinned}
-            <p class="small">First check that another operator’s node shows the same address.</p>
-          {/if}
-          <Payment
-            {asset}
-            address={icrc1 ?? address}
-            {amount}
-            {label}
-            by={qr}
-            invite={invite && !covered && !senderOn(asset.caip2)}
-            connect={connectable ? () => (wallet.asking = { chain: asset.caip2 }) : undefined}
-            faucet={testnet.token ? () => send(c, pool, address, amount ?? gift) : undefined}
-          >
-            {#if icrc1 && icrc1 !== address}
-              <dt>Account ID, for sending from an exchange</dt>
-              <dd><code>{address}</code> <Copy text={address} /></dd>
+          {#snippet children(onlink, opened)}
+            {#if !net.pinned}
+              <p class="small">First check that another operator’s node shows the same address.</p>
             {/if}
-          </Payment>
-          {#if segwit}
-            <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
-          {/if}
-          <p class="small">
-            {#if requested}
-              {note}
-            {:else if least}
-              The minimum deposit for the next hour is {exact(least, asset)}.
+            <Payment
+              {asset}
+              address={icrc1 ?? address}
+              {amount}
+              {label}
+              by={qr}
+              {onlink}
+              {opened}
+              invite={invite && !covered && !senderOn(asset.caip2)}
+              connect={connectable ? () => (wallet.asking = { chain: asset.caip2 }) : undefined}
+              faucet={testnet.token ? () => send(c, pool, address, amount ?? gift) : undefined}
+            >
+              {#if icrc1 && icrc1 !== address}
+                <dt>Account ID, for sending from an exchange</dt>
+                <dd><code>{address}</code> <Copy text={address} /></dd>
+              {/if}
+            </Payment>
+            {#if segwit}
+              <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
             {/if}
-            {#if fee && Number(fee) > 0}
-              A network fee of about {coins(fee, asset, 'up')} is deducted.
+            <p class="small">
+              {#if requested}
+                {note}
+              {:else if least}
+                The minimum deposit for the next hour is {exact(least, asset)}.
+              {/if}
+              {#if fee && Number(fee) > 0}
+                A network fee of about {coins(fee, asset, 'up')} is deducted.
+              {/if}
+              <DepositWarning {asset} />
+            </p>
+            {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
+            {#if isEvm(asset.caip2)}
+              <details class="small mistakes">
+                <summary>Other tokens, and coins on other networks, can be lost</summary>
+                {others}
+              </details>
+            {:else}
+              <p class="small mistakes">{others}</p>
             {/if}
-            <DepositWarning {asset} />
-          </p>
-          {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
-          {#if isEvm(asset.caip2)}
-            <details class="small mistakes">
-              <summary>Other tokens, and coins on other networks, can be lost</summary>
-              {others}
-            </details>
-          {:else}
-            <p class="small mistakes">{others}</p>
-          {/if}
+          {/snippet}
         </Send>
       {/key}
     {/if}

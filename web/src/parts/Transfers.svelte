@@ -29,7 +29,7 @@ const groups = $derived([
         <div class="item anywhere">
           <p>
             <b>{asset ? coins(a.amount, asset) + which(asset) : 'A transfer'}</b>
-            to your {a.kind} address.
+            to the loan’s {a.kind === 'repay' ? 'repayment' : 'collateral'} address.
             {#if asset && a.shortfall?.topUp}
               It is too small to be credited alone. It is credited together with your next transfer to that address, which must be at least
               {exact(a.shortfall.missing ?? '0', asset)}{onNetwork(asset)}.

@@ -12,7 +12,7 @@ const signs = $derived(canSign(terms.refundTo))
     Do not use an exchange’s address as the return address. It {signs ? 'would control the loan, and ' : ''}may not credit the return.
   </li>
   {#if signs}
-    <li>A wallet that cannot sign cannot claim insurance.</li>
+    <li>A wallet that cannot sign cannot claim insurance, if there is any.</li>
   {:else}
     <li>{utxoOf(terms.refundTo)?.title} wallets cannot sign requests, so you cannot claim insurance.</li>
   {/if}

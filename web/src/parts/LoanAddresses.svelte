@@ -1,14 +1,19 @@
 <script lang="ts">
-// The fixed terms of an unsigned loan. Anybody can make such a loan and share its link, so they precede every way to pay it,
-// unless this browser remembers the loan as the user's own.
+// The addresses that a simple loan pays. Anybody can open a loan and share its link, so they precede every way to pay one that is not
+// known to be the user's own.
 import type { Coffer } from 'coffer-sdk'
-import type { UnsignedAsk } from 'coffer-sdk/unsigned/loan.ts'
 import { canSign } from 'coffer-sdk/utxo.ts'
 import { bare } from '../lib/format.ts'
 import { assetName } from '../lib/unsigned.ts'
 
-/** `warn` asks the reader to check the addresses. */
-const { c, terms, warn = false }: { c: Coffer; terms: UnsignedAsk; warn?: boolean } = $props()
+interface Props {
+  c: Coffer
+  terms: Record<'amount' | 'pool' | 'to' | 'collateral' | 'collateralPool' | 'refundTo', string> & { overpaymentTo?: string | undefined }
+  unsigned?: boolean
+  /** Asks the reader to check the addresses. */
+  warn?: boolean
+}
+const { c, terms, unsigned = true, warn = false }: Props = $props()
 </script>
 
 <div class={{ says: warn }}>
@@ -20,10 +25,10 @@ const { c, terms, warn = false }: { c: Coffer; terms: UnsignedAsk; warn?: boolea
     <dd><code>{bare(terms.to)}</code></dd>
     <dt>Return address, for {terms.collateral} {assetName(c, terms.collateralPool)}</dt>
     <dd><code>{bare(terms.refundTo)}</code></dd>
-    {#if !terms.overpaymentTo}
+    {#if !terms.overpaymentTo && unsigned}
       <dt>Overpayment address</dt>
       <dd>None. An overpayment stays in the loan{canSign(terms.refundTo) ? ' unless the return address can sign' : ''}.</dd>
-    {:else if terms.overpaymentTo !== terms.to}
+    {:else if terms.overpaymentTo && terms.overpaymentTo !== terms.to}
       <dt>Overpayment address</dt>
       <dd><code>{bare(terms.overpaymentTo)}</code></dd>
     {/if}
