@@ -129,7 +129,7 @@ const tab = $derived.by(() => {
           {#if next === 'wait'}
             <LoanHalt {view} />
           {:else if next === 'full'}
-            <p class="says"><b>Do not send it now.</b> The pool cannot take this collateral, and you owe nothing.</p>
+            <p class="says"><b>Do not send the collateral now.</b> Its pool cannot take it, and you owe nothing.</p>
             <a class="button main" href="#/">Choose other collateral</a>
           {:else if next === 'warnings'}
             {@render progress(view)}

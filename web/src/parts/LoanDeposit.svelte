@@ -22,7 +22,7 @@ const earlier = $derived(deposits(view)[0])
   {#if !confirmed || !asset}
     <p class="says" role="status">The deposit address appears once enough nodes confirm the terms of this loan.</p>
   {:else}
-    {#if !asked}
+    {#if !asked && invite}
       <p>
         {#if quote && Number(quote.fee) > 0 && Date.parse(quote.validUntil) < Date.parse(loan.until)}
           The amount includes fees until {when(quote.validUntil)}.

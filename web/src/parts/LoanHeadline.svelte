@@ -1,7 +1,7 @@
 <script lang="ts">
 // The state of a simple loan in one sentence.
 import { coins, exact, ticker } from '../lib/format.ts'
-import type { LoanPage } from '../lib/loan.ts'
+import { type LoanPage, nextStep } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
 import { onNetwork, which } from '../lib/words.ts'
 
@@ -15,6 +15,8 @@ const rest = $derived(`${view.reduced ? 'remaining ' : ''}${ticker(view.give)}`)
     Your <b>{coins(view.unseen, view.give)}</b> transfer is on its way.
   {:else if view.missing && asked}
     Check your <b>{ticker(view.give)} transfer</b> in your wallet.
+  {:else if view.missing && nextStep(view) !== 'deposit'}
+    Your <b>{coins(view.loan.amount, view.take)}</b> loan has to wait.
   {:else if view.missing}
     {view.sent ? 'Send another' : 'Send'}
     <b class="wrap anywhere">{exact(view.missing, view.give)}</b>{onNetwork(view.give)} to borrow
