@@ -5,6 +5,7 @@ import { type Coffer, prepare, submit } from 'coffer-sdk'
 import { depositAddress } from 'coffer-sdk/keys'
 import { openUnsignedLoan, prepareUnsignedLoan, receiptLink } from 'coffer-sdk/unsigned'
 import type { Page } from 'playwright-core'
+import { short } from '../src/lib/format.ts'
 import type { Schemas } from '../src/lib/types.ts'
 import {
   assertMainAction,
@@ -57,6 +58,7 @@ async function onPhone(path: string, own?: Loan, more?: (page: Page) => Promise<
   page.setDefaultTimeout(45_000)
   return page
 }
+const reminder = /do not pay it again/
 const payLink = (page: Page) => page.getByRole('link', { name: /^Pay .*with your wallet$/ })
 async function tap(page: Page) {
   await payLink(page).evaluate(e => e.addEventListener('click', event => event.preventDefault()))
@@ -87,13 +89,10 @@ test('a payment by link is still mentioned when the loan is found again in a new
   await page.goto(`${origin}/#/account`)
   await page.getByRole('link', { name: /^Send collateral|^View loan/ }).click()
   await page.setViewportSize(phoneScreen)
-  await assertMainAction(page, /^I have paid$/)
-  await button(page, 'I have paid').click()
-  await heading(page, /transfer is on its way/)
+  await page.locator('[data-address]').waitFor()
   await assertMainAction(page, /^Copy this page’s link$/)
-  assert.equal(await page.locator('[data-address]').count(), 0)
   const { text, actions } = await look(page, 'new-tab')
-  assert.ok(/do not pay again/.test(text), `no reminder, and the main action is [${actions}]`)
+  assert.ok(reminder.test(text), `no reminder, and the main action is [${actions}]`)
 })
 
 test('a transfer that has arrived does not discourage the next one that is needed', async () => {
@@ -226,4 +225,126 @@ test('a loan that cannot be granted does not promise its payout', async () => {
   await heading(page, /loan cannot be granted yet/)
   const { actions, text } = await look(page, 'max-ltv')
   assert.ok(!/is paid\s+next/.test(text), `[${actions}] ${text.slice(0, 700)}`)
+})
+
+test('one node that denies only the activities cannot make a loan in danger look removed', async () => {
+  const page = await onPhone('#/account', risky, async page => {
+    let liar = ''
+    await page.route(new RegExp(`/accounts/${risky.id}/activities`), async route => {
+      const node = new URL(route.request().url()).origin
+      liar ||= node
+      if (node !== liar) return route.continue()
+      const response = await route.fetch({ url: `${node}/v1/accounts/${'ab'.repeat(16)}` })
+      await route.fulfill({ response })
+    })
+  })
+  await heading(page, /have|has/, 20_000)
+  const seen = await look(page, 'liar')
+  assert.doesNotMatch(seen.text, /no open loans|Coffer has removed/)
+})
+
+test('a stranger’s dust does not end the reminder of a link', async () => {
+  const own = await loan()
+  const page = await onPhone(own.path, own)
+  await tap(page)
+  await fund(own.id, '0.00001')
+  await page.getByText(/^Suspended deposit/).waitFor()
+  const seen = await look(page, 'dust')
+  assert.match(seen.text, reminder)
+})
+
+test('a deposit that has arrived is not asked for again while the account’s reading fails', async () => {
+  const own = await loan()
+  const page = await onPhone(own.path, own)
+  await tap(page)
+  await page.route(new RegExp(`/accounts/${own.id}/activities`), route => route.abort())
+  await fund(own.id, '0.02')
+  await page.getByText('These figures were last updated').waitFor()
+  const seen = await look(page, 'late')
+  assert.doesNotMatch(seen.actions.join(), /^Pay 0\.02/)
+  assert.match(seen.text, reminder)
+})
+
+test('a rescue that was paid by link is mentioned after a reload', async () => {
+  const page = await onPhone(risky.path, risky)
+  await button(page, /^Add 0/).click()
+  await payLink(page).waitFor()
+  await tap(page)
+  await page.reload()
+  await button(page, /^Repay\s\d/).click()
+  await page.locator('[data-address]').waitFor()
+  const seen = await look(page, 'reload')
+  assert.match(seen.text, reminder)
+})
+
+test('a link that was opened does not hide a further payment', async () => {
+  const page = await onPhone(risky.path, risky)
+  await button(page, /^Add 0/).click()
+  await page.getByLabel('Amount to add').fill('0.001')
+  await tap(page)
+  await button(page, /^Add 0/).click()
+  const seen = await look(page, 'further')
+  assert.match(seen.text, /to pay 0\.001\sBTC.*Pay 0\.006\d+\sBTC with your wallet/s)
+})
+
+test('a missing price does not claim that a transfer was sent', async () => {
+  const page = await onPhone(risky.path, risky, async page => {
+    await rewrite<Schemas['Account']>(page, ofAccount(risky.id), ({ health }) => {
+      Object.assign(health, { unknown: true, healthFactor: null, healthFactorShown: null })
+    })
+  })
+  await button(page, /^Repay/).waitFor()
+  await heading(page, /^You owe/)
+  const seen = await look(page, 'no-price')
+  assert.doesNotMatch(seen.text, /Track your transfer/)
+})
+
+test('the projection of a top-up does not count a repayment that a halt holds back', async () => {
+  const page = await onPhone(risky.path, risky, async page => {
+    await rewrite<Pools>(page, /\/v1\/pools(\?|$)/, ({ pools }) =>
+      pools.find(p => p.id === 'usdt.eth')?.blocks.push({ operation: 'borrow', code: 'HALTED' } as Schemas['Pool']['blocks'][0]),
+    )
+    await rewrite<Schemas['Account']>(page, ofAccount(risky.id), a =>
+      Object.assign(a.health.positions.find(p => p.pool === 'usdt.eth')?.repayment ?? {}, { incoming: '400000000' }),
+    )
+  })
+  await button(page, /^Add 0/).click()
+  await page.getByLabel('Amount to add').fill('0.001')
+  await payLink(page).waitFor()
+  const shown = await page.locator('.send').innerText()
+  await look(page, 'projection')
+  assert.match(shown, /changes to\s*1\.[12]\d/, shown.replace(/\s+/g, ' ').slice(0, 400))
+})
+
+test('the account page of a stranger’s signed loan leads to the loan’s own page for a payment', async () => {
+  const { address: signer, privateKey } = ethereumKey()
+  const p = await prepare(c, { action: 'Open loan', signer, ...terms, amount: '700', to: signer })
+  await submit(c, p, { scheme: 'eip191', signature: personalSign(privateKey, `0x${Buffer.from(p.text).toString('hex')}`) })
+  await fund(p.command.account, '0.02')
+  const page = await onPhone(`#/loan/${p.command.account}`)
+  await heading(page, /^You owe/, 40_000)
+  await page.getByText('Pay only if you chose these addresses.').waitFor()
+  await page.goto(`${origin}/#/account/${p.command.account}`)
+  await heading(page, /^This account has/)
+  const seen = await look(page, 'stranger-account')
+  assert.deepEqual(seen.actions, [`Add collateral or repay: loan ${short(p.command.account)}`])
+  assert.doesNotMatch(seen.text, /Add\s0/)
+})
+
+test('one node cannot remove the warning from a stranger’s signed loan', async () => {
+  const { address: signer, privateKey } = ethereumKey()
+  const p = await prepare(c, { action: 'Open loan', signer, ...terms, to: signer })
+  await submit(c, p, { scheme: 'eip191', signature: personalSign(privateKey, `0x${Buffer.from(p.text).toString('hex')}`) })
+  const { page } = await visit('', { viewport: phoneScreen })
+  const lookup = page.waitForRequest(/\/v1\/wallets\//)
+  await page.goto(`${origin}/#/account`)
+  const url = new URL((await lookup).url())
+  const visitor = decodeURIComponent(url.pathname.split('/').at(-1) ?? '')
+  await rewrite<Schemas['Account']>(page, new RegExp(`^${url.origin}/v1/accounts/${p.command.account}(\\?|$)`), a =>
+    a.controllers.push(visitor),
+  )
+  await page.goto(`${origin}/#/loan/${p.command.account}`)
+  await page.locator('[data-address]').waitFor()
+  const seen = await look(page, 'controllers')
+  assert.match(seen.text, /Pay only if you chose/)
 })

@@ -59,7 +59,7 @@ async function payLink(page: Page) {
   assert.deepEqual(await mainActions(page), [`Pay ${amount} BTC with your wallet`])
   await link.evaluate(e => e.addEventListener('click', event => event.preventDefault())) // This browser has no wallet to open.
   await link.click()
-  await page.getByText('If you paid, do not pay again.').waitFor()
+  await page.getByText('If you paid that, do not pay it again.').waitFor()
   await command('faucet', { asset: 'BTC', address, amount })
 }
 

@@ -34,7 +34,7 @@ function loan(btc: Pool, { supplied = '0.2', incoming = '0', told = {} } = {}) {
 
 function advice(btc: Pool, account: Schemas['Account'], activities: object[] = []) {
   const pools = [btc, usdt]
-  const pending = pendingChanges(account, activities as Schemas['Activity'][], pools)
+  const pending = pendingChanges(account, activities as Schemas['Activity'][], pools, () => ({ delayed: false })).timely
   return [amountToRestore('add', btc, account, pools, pending), amountToRestore('repay', usdt, account, pools, pending)]
 }
 
@@ -104,4 +104,13 @@ test('rounding has no row of its own, and the rows still add up', () => {
   const { rows, total } = rowsOf(['deposited', '0.2'], ['interest', '-0.00000001'], ['withdrawn', '-0.19999999'])
   assert.deepEqual([...rows.map(row => row.amount), total], ['0.20000000', '−0.20000000', '0.00000000'])
   assert.equal(rowsOf(['deposited', '0.2'], ['interest', '-0.01']).total, '0.19000000')
+})
+
+test('an escrow loan that is due still needs its rest after a partial repayment', () => {
+  const positions = [{ pool: usdt.id, supplied: '0', collateral: '0', owed: '7000', fullRepay: '5005' }]
+  const told = { healthFactor: '1.1', healthFactorShown: '1.10', collateralValue: '10000', debtValue: '7000', positions }
+  const account = { health: told, escrow: { height: 200, dueHeight: 100 } } as unknown as Schemas['Account']
+  const pending = [{ pool: usdt.id, owed: -2_000_000_000n }]
+  assert.equal(amountToRestore('repay', usdt, account, [usdt], []), '5005')
+  assert.equal(amountToRestore('repay', usdt, account, [usdt], pending), '5005')
 })

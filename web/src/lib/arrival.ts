@@ -41,16 +41,10 @@ export function baseline(deposits: Deposits, to: Destination): Baseline {
   return { attested: attested.map(d => d.id), sighted: String(total(sighted)) }
 }
 
-export function hasArrived(
-  deposits: Deposits,
-  to: Destination,
-  sent: { amount: string; txid?: string; link?: string; before: Baseline },
-): boolean {
+export function hasArrived(deposits: Deposits, to: Destination, sent: { amount: string; txid?: string; before: Baseline }): boolean {
   const { attested, sighted } = arrivals(deposits, to)
   const since = [...attested.filter(d => !sent.before.attested.includes(d.id)), ...sighted]
   const txid = sent.txid?.toLowerCase()
   if (txid && since.some(d => d.id.toLowerCase().split(/[:/]/).includes(txid))) return true
-  // The amount of a payment link can be changed in the wallet, so any new deposit counts.
-  if (sent.link) return total(since) > BigInt(sent.before.sighted)
   return total(since) >= BigInt(sent.before.sighted) + toUnits(sent.amount, to.asset.decimals)
 }

@@ -45,6 +45,8 @@ export async function idOf(c: Coffer, signer: string | undefined): Promise<strin
   return (signer && (await walletAccounts(c, signer)).accounts[0]) || ''
 }
 
+const isUnknown = (error: unknown) => error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT'
+
 /** Undefined if the ledger has no such account. The terms of an unsigned loan are taken from its receipt, if that is given. */
 async function readHolding(c: Coffer, named: string | Receipt, withActivities = true): Promise<Holding | undefined> {
   const [id, receipt] = typeof named === 'string' ? [named] : [named.account, named]
@@ -52,10 +54,12 @@ async function readHolding(c: Coffer, named: string | Receipt, withActivities = 
     // A receipt's loan is looked up first, because that may change the node.
     const found = receipt && (await findLoan(c, receipt))
     if (receipt && !found) return undefined
-    const [a, list] = await Promise.all([found ?? account(c, id), withActivities ? activities(c, id) : undefined])
+    // A node that denies the activities of a loan that was found must not hide the loan.
+    const listed = () => activities(c, id).catch(error => (found && isUnknown(error) ? undefined : Promise.reject(error)))
+    const [a, list] = await Promise.all([found ?? account(c, id), withActivities ? listed() : undefined])
     return { account: a, activities: [...(list?.local ?? []), ...(list?.activities ?? [])] }
   } catch (error) {
-    if (error instanceof CofferError && error.code === 'UNKNOWN_ACCOUNT') return undefined
+    if (isUnknown(error)) return undefined
     throw error
   }
 }
@@ -79,7 +83,7 @@ async function readHoldings(c: Coffer, ids: (string | Receipt)[], withActivities
   return all.filter(held => held !== undefined)
 }
 
-async function loanIds(c: Coffer, signer: string): Promise<string[]> {
+export async function loanIds(c: Coffer, signer: string): Promise<string[]> {
   const { loans = [], escrows = [] } = await walletAccounts(c, signer)
   return [...loans, ...escrows]
 }

@@ -23,9 +23,12 @@ export function wouldSuspend(account: Account, pool: Pool, amount: string): bool
   return blocked || pool.paused || pool.frozen || Number(amount) > Number(maxDeposit(pool) ?? amount)
 }
 
-/** What the transfers that are on their way will change. A deposit that would be suspended is left out. */
-export function pendingChanges(account: Account, activities: Activity[], pools: Pool[]): Change[] {
-  return pools.flatMap(pool => {
+/**
+ * What the transfers that are on their way will change. A deposit that would be suspended is left out. Those that a halt or an outage
+ * holds back may come too late, so no figure may rely on them.
+ */
+export function pendingChanges(account: Account, activities: Activity[], pools: Pool[], wait: (pool: Pool) => { delayed: boolean }) {
+  const changesIn = (pool: Pool): Change[] => {
     const position = positionIn(account, pool.id)
     const units = (amount = '0') => toUnits(amount, pool.decimals)
     const { fee } = transferTerms(account, pool, 'add')
@@ -36,8 +39,13 @@ export function pendingChanges(account: Account, activities: Activity[], pools: 
     const collateral = units(position?.supplied) - units(position?.collateral) + (counts ? sent : 0n)
     const repaid = credited(position?.repayment?.incoming ?? '0', transferTerms(account, pool, 'repay').fee, pool.decimals)
     return collateral > 0n || repaid > 0n ? [{ pool: pool.id, collateral, owed: -repaid }] : []
-  })
+  }
+  const of = (delayed: boolean) => pools.filter(pool => wait(pool).delayed === delayed).flatMap(changesIn)
+  return { timely: of(false), held: of(true) }
 }
+
+/** An escrow loan that is due can be liquidated until it is repaid in full, whatever its health. */
+export const isDue = ({ escrow }: Account) => escrow !== undefined && escrow.height >= escrow.dueHeight
 
 /** The smallest number from 1 to `most` that suffices, by bisection. It is `most` if no smaller one does. */
 function smallest(most: bigint, suffices: (units: bigint) => boolean): bigint {
@@ -67,9 +75,8 @@ export function amountToRestore(action: 'add' | 'repay', pool: Pool, account: Ac
   }
   const units = (amount = '0') => toUnits(amount, pool.decimals)
   const most = action === 'add' ? 2n ** 100n : units(positionIn(account, pool.id)?.fullRepay)
+  if (isDue(account) && action === 'repay' && most > 0n) return toDecimal(most, pool.decimals)
   if (account.health.unknown || most === 0n || suffices(0n) || (action === 'add' && (account.escrow || !suffices(most)))) return undefined
-  // An escrow loan that is due can be liquidated until it is repaid in full.
-  if (account.escrow && account.escrow.height >= account.escrow.dueHeight) return toDecimal(most, pool.decimals)
   const { fee, minimum } = transferTerms(account, pool, action)
   const needed = smallest(most, suffices) + units(fee)
   return toDecimal(least(roundUp(greatest(needed, units(minimum))), most), pool.decimals)

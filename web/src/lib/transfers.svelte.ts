@@ -17,8 +17,6 @@ export interface Transfer {
   before: Baseline
   /** Absent until the wallet has confirmed the transfer. */
   txid?: string
-  /** The user followed a payment link, which cannot report its result. They may have said since that they have paid. */
-  link?: 'opened' | 'paid'
   /** The wallet's error, if it leaves open whether the transfer was sent. */
   doubt?: string
   /** When a node first reported the deposit. */
@@ -44,9 +42,6 @@ export function unseenCollateral(c: Coffer, { id, loan }: Schemas['Account']): T
   const asset = c.assets[loan?.collateralPool ?? '']
   return asset && openTransfer({ account: id, asset, purpose: 'supply' }, Number.POSITIVE_INFINITY)
 }
-
-/** Whether the wallet or its user has confirmed that the transfer was sent. */
-export const isSent = (transfer: Transfer | undefined) => transfer?.txid !== undefined || transfer?.link === 'paid'
 
 export function record(to: Destination, transfer: Transfer | undefined) {
   store(keyOf(to), transfer)

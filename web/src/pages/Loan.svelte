@@ -8,17 +8,20 @@ import { findLoan } from '../lib/find-loan.ts'
 import { coins, price, short, ticker, when } from '../lib/format.ts'
 import { title } from '../lib/journey.ts'
 import { type LoanPage, loanPage, nextStep } from '../lib/loan.ts'
+import { loanIds } from '../lib/mine.svelte.ts'
+import { openedLink } from '../lib/opened-link.svelte.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
 import { isRemembered } from '../lib/receipts.svelte.ts'
 import { route } from '../lib/route.svelte.ts'
-import { isSent, unseenCollateral } from '../lib/transfers.svelte.ts'
+import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import { verifiedPage } from '../lib/unsigned.ts'
-import { walletOf } from '../lib/wallet.svelte.ts'
+import { wallet } from '../lib/wallet.svelte.ts'
 import { refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Leftovers from '../parts/Leftovers.svelte'
 import Line from '../parts/Line.svelte'
+import LinkReminder from '../parts/LinkReminder.svelte'
 import LoanAddresses from '../parts/LoanAddresses.svelte'
 import LoanBalances from '../parts/LoanBalances.svelte'
 import LoanDeposit from '../parts/LoanDeposit.svelte'
@@ -70,11 +73,20 @@ $effect(() => {
   if (page) location.replace(page)
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
-const unseen = $derived(isSent(transfer) ? transfer?.amount : undefined)
+const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
 const view = $derived(data.value && loanPage(data.value, unseen, terms.value, summary))
 const addresses = $derived(receipt?.terms ?? view?.addresses)
-/** Anybody can name a wallet as the return address of an unsigned loan, so only its stored receipt makes it the user's own. */
-const own = $derived(receipt ? remembered : data.value?.account.controllers.some(walletOf))
+/** No node can make a loan look like the user's own: the ID of a signed one derives from its wallet, and an unsigned one is remembered. */
+const signed = live([], async c => {
+  const signer = wallet.current?.signer
+  return !receipt && signer && (await loanIds(c, signer)).includes(id) ? signer : undefined
+})
+$effect(() => {
+  void wallet.current
+  untrack(() => signed.refresh())
+})
+const own = $derived(remembered || (signed.value !== undefined && signed.value === wallet.current?.signer))
+const opened = $derived(view?.missing !== undefined && openedLink(id, view.activities) !== undefined)
 const tab = $derived.by(() => {
   if (!view) return 'Loan'
   if (!view.runs) return view.ending ?? 'Expired'
@@ -100,6 +112,8 @@ const tab = $derived.by(() => {
 {#snippet check({ c }: LoanPage)}
   {#if addresses && !own}
     <LoanAddresses {c} terms={addresses} unsigned={receipt !== undefined} warn />
+  {:else if !own}
+    <p class="says">The nodes have not confirmed this loan’s addresses yet. <b>Pay only if you opened it yourself.</b></p>
   {/if}
 {/snippet}
 
@@ -123,9 +137,12 @@ const tab = $derived.by(() => {
       {const next = $derived(nextStep(view))}
       {const manageable = $derived(view.runs && !view.waits && (!view.remainder || view.remainder.waits))}
       <p class="ref">Simple loan {short(id)}</p>
-      <LoanHeadline {view} asked={transfer !== undefined} />
+      <LoanHeadline {view} asked={transfer !== undefined || opened} />
       <div class="two form">
         <div>
+          {#if view.missing}
+            <LinkReminder account={id} activities={v.activities} />
+          {/if}
           {#if next === 'wait'}
             <LoanHalt {view} />
           {:else if next === 'full'}
@@ -134,6 +151,8 @@ const tab = $derived.by(() => {
           {:else if next === 'warnings'}
             {@render progress(view)}
             <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} main />
+          {:else if opened}
+            <Warnings c={v.c} account={id} shown={null} main />
           {/if}
           {#if view.missing}
             {#if receipt && remembered}
@@ -144,7 +163,7 @@ const tab = $derived.by(() => {
             <LoanDeposit
               {view}
               confirmed={addresses !== undefined}
-              asked={transfer !== undefined}
+              asked={transfer !== undefined || opened}
               invite={next !== 'wait' && next !== 'full'}
             />
           {:else if view.remainder}

@@ -1,6 +1,7 @@
 <script lang="ts">
 // Adds collateral of one asset to an account with a transfer.
 import type { Coffer, Pool } from 'coffer-sdk'
+import { liveWait } from '../lib/finality.svelte.ts'
 import { coins, exact } from '../lib/format.ts'
 import { goodFrom, healthOf } from '../lib/health.ts'
 import { credited, depositAmount } from '../lib/position.ts'
@@ -23,7 +24,8 @@ const {
 const { deposits, much } = $derived(transferForm('add', account.id, pool.id, activities))
 const { fee, minimum } = $derived(transferTerms(account, pool, 'add'))
 const amount = $derived(depositAmount(much.value, pool, minimum).amount)
-const pending = $derived(pendingChanges(account, activities, pools))
+const wait = liveWait()
+const pending = $derived(pendingChanges(account, activities, pools, wait).timely)
 const restoring = $derived(
   Number(healthOf(account.health, pools)) < goodFrom ? amountToRestore('add', pool, account, pools, pending) : undefined,
 )
@@ -56,11 +58,11 @@ const restoring = $derived(
 {#if senderOn(c.assets[pool.id]?.caip2 ?? '')}
   <!-- The slip has the wallet's own field for the amount, with its balance and a Max button. -->
   {@render suggestion()}
-  <Slip {c} account={account.id} pool={pool.id} purpose="supply" {amount} least={minimum} {outcome} />
+  <Slip {c} {activities} account={account.id} pool={pool.id} purpose="supply" {amount} least={minimum} {outcome} />
 {:else}
   <DepositField label="Amount to add" {pool} {minimum} {deposits} bind:value={much.value} />
   {@render suggestion()}
   {#if amount}
-    <Slip {c} account={account.id} pool={pool.id} purpose="supply" {amount} label="Amount to send" {outcome} />
+    <Slip {c} {activities} account={account.id} pool={pool.id} purpose="supply" {amount} label="Amount to send" {outcome} />
   {/if}
 {/if}

@@ -77,19 +77,18 @@ const loansFirst = $derived(open.some(h => inDanger(healthOf(h.account.health, d
     {#if loansFirst}
       <Loans {pools} {holdings} separate={detailed.length > 0} />
     {/if}
-    {#each detailed.filter(h => !h.account.escrow && !h.account.loan?.receipt) as { account, activities } (account.id)}
+    <!-- A loan is paid only on its own page, which shows whose it is. -->
+    {#each detailed.filter(h => !isLoan(h.account)) as { account, activities } (account.id)}
       <div class="two">
         <div>
           <Manage {c} {account} {activities} {pools} main={!loansFirst}>
-            {#if !account.loan}
-              <h2>Loan against {own ? 'your' : 'this'} supply</h2>
-            {/if}
+            <h2>Loan against {own ? 'your' : 'this'} supply</h2>
             <Health shown={healthOf(account.health, pools)} />
           </Manage>
         </div>
       </div>
     {/each}
-    {#if single ? first?.escrow || first?.loan?.receipt : !loansFirst}
+    {#if !loansFirst}
       <Loans {pools} {holdings} separate={detailed.length > 0 && !single} />
     {/if}
     {#each holdings as { account } (account.id)}

@@ -5,10 +5,11 @@ import { liveWait } from '../lib/finality.svelte.ts'
 import { exact, health as shownHealth } from '../lib/format.ts'
 import { goodFrom, healthOf, inDanger } from '../lib/health.ts'
 import { type Change, factorAfter, positionIn } from '../lib/position.ts'
-import { amountToRestore, pendingChanges, wouldSuspend } from '../lib/rescue.ts'
+import { amountToRestore, isDue, pendingChanges, wouldSuspend } from '../lib/rescue.ts'
 import { transferForm } from '../lib/transfer-forms.ts'
 import type { Schemas } from '../lib/types.ts'
 import { which } from '../lib/words.ts'
+import LinkReminder from './LinkReminder.svelte'
 import LowHealth from './LowHealth.svelte'
 
 interface Props {
@@ -27,25 +28,22 @@ const { account, activities, pools, debt, collateral, open, main = true, onopen 
 
 const wait = liveWait()
 const shown = $derived(healthOf(account.health, pools))
-const pending = $derived(pendingChanges(account, activities, pools))
+const { timely, held } = $derived(pendingChanges(account, activities, pools, wait))
 const waitOf = ({ pool }: Change) => wait(pools.find(p => p.id === pool) ?? debt)
-/** A transfer that a halt or an outage holds back may come too late, so it does not end the rescue. */
-const timely = $derived(pending.filter(change => !waitOf(change).delayed))
-const held = $derived(pending.find(change => !timely.includes(change)))
-/** The health factor once the timely transfers count, or null if they clear the debt. */
+/** The health factor once the timely transfers count. It is null if they clear the debt, and undefined without any or without prices. */
 const expected = $derived.by(() => {
   const factor = timely.length > 0 && !account.health.unknown ? factorAfter(account.health, pools, timely) : undefined
-  return factor === undefined ? shown : factor === null ? null : shownHealth(factor)
+  return typeof factor === 'bigint' ? shownHealth(factor) : factor
 })
-const urgent = $derived(inDanger(shown) && inDanger(expected))
+const atRisk = $derived(inDanger(shown) || isDue(account))
 /** The borrower has sent all that is needed. */
-const settled = $derived(expected === null || (inDanger(shown) && !urgent))
+const settled = $derived(expected === null || (atRisk && expected !== undefined && !inDanger(expected) && !isDue(account)))
+const urgent = $derived(atRisk && !settled)
 const leads = $derived(main && (urgent ? open !== 'add' && open !== 'repay' : !open))
 
 const options = $derived.by(() => {
   const option = (action: 'add' | 'repay', pool: Pool) => {
-    const counted = pending.filter(change => timely.includes(change) || change.pool === pool.id)
-    const amount = urgent ? amountToRestore(action, pool, account, pools, counted) : undefined
+    const amount = urgent ? amountToRestore(action, pool, account, pools, timely) : undefined
     const suspended = action === 'add' && amount !== undefined && wouldSuspend(account, pool, amount)
     const { text, delayed } = wait(pool)
     const note = suspended ? 'The pool cannot take enough now' : `Counts ${text}`
@@ -82,9 +80,12 @@ $effect(() => {
 </script>
 
 <LowHealth {shown} delay={account.health.liquidationDelay} />
-{#if held}
-  <p class="says" role="status">A transfer that you have sent counts {waitOf(held).text}.</p>
-{:else if timely[0] && !account.health.unknown}
+<LinkReminder account={account.id} {activities} />
+{#if account.health.unknown}
+  <p class="says" role="status">An oracle price is unavailable, so the health factor is unknown.</p>
+{:else if held[0]}
+  <p class="says" role="status">A transfer that you have sent counts {waitOf(held[0]).text}.</p>
+{:else if timely[0]}
   <p class="says" role="status">
     {expected === null
       ? 'Your repayment is on its way and covers the debt.'
@@ -107,7 +108,7 @@ $effect(() => {
     </button>
   {/each}
 </div>
-{#if options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
+{#if !isDue(account) && options.some(option => option.amount) && account.health.positions.filter(p => Number(p.owed) > 0).length === 1}
   <p class="small">{options.every(option => option.amount) ? 'Either one' : 'This'} restores a health factor of {goodFrom}.</p>
 {/if}
 

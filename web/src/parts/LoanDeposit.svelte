@@ -32,6 +32,6 @@ const earlier = $derived(deposits(view)[0])
         It confirms in {depositWait(asset, earlier ? depth(earlier) : usualDepth(give.id))}.
       </p>
     {/if}
-    <Slip {c} account={account.id} pool={give.id} purpose="supply" amount={view.missing} {quote} {invite} />
+    <Slip {c} account={account.id} pool={give.id} purpose="supply" amount={view.missing} {quote} {invite} activities={view.activities} />
   {/if}
 </section>

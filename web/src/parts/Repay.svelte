@@ -3,6 +3,7 @@
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
 import { canSign } from 'coffer-sdk/utxo.ts'
+import { liveWait } from '../lib/finality.svelte.ts'
 import { coins, exact, ticker, when } from '../lib/format.ts'
 import { credited, depositAmount, positionIn } from '../lib/position.ts'
 import { pendingChanges, transferTerms } from '../lib/rescue.ts'
@@ -34,7 +35,8 @@ const { fee, minimum } = $derived(transferTerms(account, pool, 'repay'))
 const part = $derived(depositAmount(much.value, pool, minimum).amount)
 const tooMuch = $derived(inPart && part !== undefined && toUnits(part, pool.decimals) > toUnits(full, pool.decimals))
 const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
-const pending = $derived(pendingChanges(account, activities, pools))
+const wait = liveWait()
+const pending = $derived(pendingChanges(account, activities, pools, wait).timely)
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
@@ -86,10 +88,22 @@ const note = $derived.by(() => {
   {/if}
   {#if amount}
     {#if inPart}
-      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} least={minimum} label="Amount to send" {outcome} {escrow} />
+      <Slip
+        {c}
+        {activities}
+        account={account.id}
+        pool={pool.id}
+        purpose="repay"
+        {amount}
+        least={minimum}
+        label="Amount to send"
+        {outcome}
+        {escrow}
+      />
     {:else}
       <Slip
         {c}
+        {activities}
         account={account.id}
         pool={pool.id}
         purpose="repay"

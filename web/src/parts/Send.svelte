@@ -1,8 +1,7 @@
 <script lang="ts">
-// Pays a deposit address from a connected wallet, or follows up on a payment link.
-// While a transfer is under way, it replaces every invitation to pay, `children` included.
+// Pays a deposit address from a connected wallet. While a transfer is under way, it replaces every invitation to pay, `children` included.
 import { read } from 'coffer-sdk'
-import type { Snippet } from 'svelte'
+import { type Snippet, tick } from 'svelte'
 import { baseline, type Destination, hasArrived } from '../lib/arrival.ts'
 import { live, oldestReading } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
@@ -20,14 +19,13 @@ interface Props {
   /** The amount that the page asks for. Without it, the user enters one. */
   amount: string | undefined
   least: string | undefined
-  /** Pending deposits are enough, so the wallet is not offered. */
+  /** Pending deposits are enough, or the page advises against paying, so the wallet is not offered. */
   covered: boolean
   /** The user enters an amount although the page asks for one. */
   custom: boolean
   /** Shows what sending an amount would do. */
   outcome?: Snippet<[amount: string]> | undefined
-  /** `onlink` records that a payment link was followed. `opened` means that the result of one is still unknown. */
-  children: Snippet<[onlink: () => void, opened: boolean]>
+  children: Snippet
 }
 let { account, to, amount, least, covered, custom = $bindable(), outcome, children }: Props = $props()
 
@@ -38,15 +36,20 @@ const from = $derived(senderOn(to.asset.caip2))
 /** For this long after one node has seen a transfer, a node that lacks it is taken to be behind. */
 const lagMillis = 3_600_000
 const recent = $derived(openTransfer(to, opened - lagMillis))
+const needsDeposits = $derived(recent !== undefined || from !== undefined)
 // svelte-ignore state_referenced_locally
-const deposits = live([`account:${account}`], c => read(c, '/v1/accounts/{id}/inflows', { id: account }))
+const deposits = live([`account:${account}`], async c =>
+  needsDeposits ? read(c, '/v1/accounts/{id}/inflows', { id: account }) : undefined,
+)
 const transfer = $derived(
   openTransfer(to, opened) ?? (recent && deposits.value && hasArrived(deposits.value, to, recent) ? undefined : recent),
 )
 $effect(() => {
+  if (needsDeposits) void tick().then(() => deposits.refresh())
+})
+$effect(() => {
   if (!transfer || transfer.seen || !deposits.value || !hasArrived(deposits.value, to, transfer)) return
-  // The follow-up of a link ends at once, and returns only beside a node that lacks the transfer.
-  record(to, { ...transfer, seen: transfer.link ? opened - 1 : Date.now() })
+  record(to, { ...transfer, seen: Date.now() })
   form.entered = '' // It is still filled in if the page was reloaded while the wallet was open.
 })
 
@@ -71,15 +74,6 @@ async function send(shown: string) {
   asking = false
 }
 
-function onlink() {
-  const before = baseline(deposits.value ?? { inflows: [] }, to)
-  try {
-    record(to, { began: Date.now(), amount: amount ?? '0', wallet: '', before, link: 'opened' })
-  } catch {
-    // The link works without storage.
-  }
-}
-
 function dismiss() {
   record(to, undefined)
   region?.focus()
@@ -88,14 +82,7 @@ function dismiss() {
 
 <div class="send" tabindex="-1" bind:this={region}>
   <div role="status">
-    {#if transfer?.link}
-      <div class="says">
-        <p>
-          You opened your wallet at {when(transfer.began)}. <b>If you paid, do not pay again.</b> The transfer appears here once it is in a
-          block.
-        </p>
-      </div>
-    {:else if transfer}
+    {#if transfer}
       {const sum = $derived(exact(transfer.amount, to.asset) + onNetwork(to.asset))}
       <div class="says anywhere">
         {#if transfer.seen}
@@ -118,7 +105,7 @@ function dismiss() {
   </div>
   {#if transfer?.seen}
     <p class="does"><button type="button" onclick={dismiss}>Make another transfer</button></p>
-  {:else if transfer && transfer.link !== 'opened'}
+  {:else if transfer}
     <details>
       <summary>What if the transfer does not arrive?</summary>
       <p>
@@ -128,15 +115,10 @@ function dismiss() {
       <p class="does"><button type="button" onclick={dismiss}>Dismiss</button></p>
     </details>
   {:else}
-    {#if transfer}
-      <p class="does">
-        <button type="button" class="main" onclick={() => record(to, { ...transfer, link: 'paid' })}>I have paid</button>
-        <button type="button" onclick={dismiss}>I did not pay</button>
-      </p>
-    {:else if intended}
+    {#if intended}
       {@render outcome?.(intended)}
     {/if}
-    {#if from && !covered && !transfer}
+    {#if from && !covered}
       <SendForm
         {from}
         asset={to.asset}
@@ -155,7 +137,7 @@ function dismiss() {
     {#if failed}
       <p class="says anywhere" role="alert">{failed}</p>
     {/if}
-    {@render children(onlink, transfer !== undefined)}
+    {@render children()}
   {/if}
 </div>
 

@@ -9,6 +9,7 @@ import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { coins, exact, ticker } from '../lib/format.ts'
 import { isHalted, needsSweep } from '../lib/halt.ts'
 import { mistakes } from '../lib/networks.ts'
+import { noteLink, openedLink } from '../lib/opened-link.svelte.ts'
 import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -39,6 +40,7 @@ const {
   note,
   escrow = false,
   invite = true,
+  activities,
 }: {
   c: Coffer
   account: string
@@ -61,6 +63,8 @@ const {
   escrow?: boolean
   /** It is false while the page advises against paying. */
   invite?: boolean
+  /** A loan's activities. With them, the page reminds the user of a payment link that they have opened. */
+  activities?: Schemas['Activity'][]
 } = $props()
 
 hideNodeText()
@@ -87,6 +91,10 @@ let custom = $derived.by(() => {
 const amount = $derived(custom && asset && senderOn(asset.caip2) ? undefined : requested)
 /** Internet Identity, the only connector for the Internet Computer, cannot send. Litecoin has no connector. */
 const connectable = $derived(asset && asset.chain !== 'icp' && canSign(asset.caip2))
+const opened = $derived.by(() => {
+  const link = activities && openedLink(account, activities)
+  return link?.pool === pool && link.purpose === purpose && link.amount === amount
+})
 let repinned = $state(0)
 const shown = $derived.by(() => {
   void wanted
@@ -161,55 +169,53 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
           {to}
           amount={requested}
           least={least ?? quote?.minimum}
-          covered={covered && Number(quote?.incoming) > 0}
+          covered={!invite || (covered && Number(quote?.incoming) > 0)}
           {outcome}
           bind:custom
         >
-          {#snippet children(onlink, opened)}
-            {#if !net.pinned}
-              <p class="small">First check that another operator’s node shows the same address.</p>
+          {#if !net.pinned}
+            <p class="small">First check that another operator’s node shows the same address.</p>
+          {/if}
+          <Payment
+            {asset}
+            address={icrc1 ?? address}
+            {amount}
+            {label}
+            by={qr}
+            onlink={() => activities && amount && noteLink(account, { pool, purpose, amount }, activities)}
+            {opened}
+            invite={invite && !covered && !senderOn(asset.caip2)}
+            connect={connectable ? () => (wallet.asking = { chain: asset.caip2 }) : undefined}
+            faucet={testnet.token ? () => send(c, pool, address, amount ?? gift) : undefined}
+          >
+            {#if icrc1 && icrc1 !== address}
+              <dt>Account ID, for sending from an exchange</dt>
+              <dd><code>{address}</code> <Copy text={address} /></dd>
             {/if}
-            <Payment
-              {asset}
-              address={icrc1 ?? address}
-              {amount}
-              {label}
-              by={qr}
-              {onlink}
-              {opened}
-              invite={invite && !covered && !senderOn(asset.caip2)}
-              connect={connectable ? () => (wallet.asking = { chain: asset.caip2 }) : undefined}
-              faucet={testnet.token ? () => send(c, pool, address, amount ?? gift) : undefined}
-            >
-              {#if icrc1 && icrc1 !== address}
-                <dt>Account ID, for sending from an exchange</dt>
-                <dd><code>{address}</code> <Copy text={address} /></dd>
-              {/if}
-            </Payment>
-            {#if segwit}
-              <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
+          </Payment>
+          {#if segwit}
+            <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
+          {/if}
+          <p class="small">
+            {#if requested}
+              {note}
+            {:else if least}
+              The minimum deposit for the next hour is {exact(least, asset)}.
             {/if}
-            <p class="small">
-              {#if requested}
-                {note}
-              {:else if least}
-                The minimum deposit for the next hour is {exact(least, asset)}.
-              {/if}
-              {#if fee && Number(fee) > 0}
-                A network fee of about {coins(fee, asset, 'up')} is deducted.
-              {/if}
-              <DepositWarning {asset} />
-            </p>
-            {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
-            {#if isEvm(asset.caip2)}
-              <details class="small mistakes">
-                <summary>Other tokens, and coins on other networks, can be lost</summary>
-                {others}
-              </details>
-            {:else}
-              <p class="small mistakes">{others}</p>
+            {#if fee && Number(fee) > 0}
+              A network fee of about {coins(fee, asset, 'up')} is deducted.
             {/if}
-          {/snippet}
+            <DepositWarning {asset} />
+          </p>
+          {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
+          {#if isEvm(asset.caip2)}
+            <details class="small mistakes">
+              <summary>Other tokens, and coins on other networks, can be lost</summary>
+              {others}
+            </details>
+          {:else}
+            <p class="small mistakes">{others}</p>
+          {/if}
         </Send>
       {/key}
     {/if}
