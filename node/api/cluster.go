@@ -252,7 +252,8 @@ func (v view) custody() []client.Custody {
 		b := row.Newest
 		out = append(out, client.Custody{
 			Asset: a.ID, Height: b.Height, Counted: atOrNil(b.Asked), Amount: b.Amount.String(), Leaving: b.Leaving.String(), Books: b.Books.String(),
-			Nobodys: row.Unattributed.String(), AtGas: row.AtGas.String(), Missing: b.Missing().String(), Good: atOrNil(row.Good), Halted: v.haltCauses(a),
+			MustHold: b.Required().String(),
+			Nobodys:  row.Unattributed.String(), AtGas: row.AtGas.String(), Missing: b.Missing().String(), Good: atOrNil(row.Good), Halted: v.haltCauses(a),
 		})
 	}
 	return out

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -299,6 +300,11 @@ func TestInsolvencyIsTold(t *testing.T) {
 	w.Weigh("usdt.eth", stolen)
 	if got := custody(); got.Good != nil || got.Counted == nil || got.Missing != "5000000000" || !strings.Contains(got.Halted, "5000000000 missing") {
 		t.Errorf("stolen: %+v", got)
+	}
+	count := custody()
+	held, required := check(fixed.Parse(count.Amount))(t), check(fixed.Parse(count.MustHold))(t)
+	if check(fixed.Sub(required, held))(t).String() != count.Missing {
+		t.Errorf("the figures of a count do not add up: %+v", count)
 	}
 	why, err := w.client.Why(w.ctx, r.Outflow)
 	if err != nil || len(why.WaitingFor) == 0 || why.WaitingFor[0].What != "halt" || !strings.Contains(why.WaitingFor[0].Have, "usdt.eth: insolvent") {

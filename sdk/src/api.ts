@@ -1999,7 +1999,7 @@ export interface components {
             books: string;
             /**
              * Format: date-time
-             * @description The start time of the reconciliation to which amount, leaving, books and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0.
+             * @description The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0.
              */
             counted?: string;
             /**
@@ -2018,6 +2018,8 @@ export interface components {
             leaving: string;
             /** @description The shortfall of custody, in base units. */
             missing: string;
+            /** @description What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too. Absent from nodes before release 0.6.0. */
+            mustHold?: string;
             /** @description The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too. */
             unattributed: string;
             /** @description On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault. */

@@ -62,7 +62,10 @@ const coins = new Map<string, readonly string[]>([
   ...words(
     `amount gross net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
 		maxDeposit supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed total mostNow minimum capacity left leaving books unattributed
-		unattributedAtGas coveredByTreasury covers incoming maxRepayFromSupply suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
+		unattributedAtGas mustHold coveredByTreasury covers incoming maxRepayFromSupply suppliedChange owedChange suspenseChange`.replace(
+      /\s+/g,
+      ' ',
+    ),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
   ...words('treasuryBalance interestIncome feeIncome gasCosts losses insuranceShare').map(f => [f, ['pool']] as [string, string[]]),

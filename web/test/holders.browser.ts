@@ -56,7 +56,7 @@ test('contacts are a node’s claim, a false vault is hidden, and a sweep is no 
 test('reserves are those of one count, whatever the pool has received since', async () => {
   const counted = '2020-03-04T12:00:00Z'
   const { page, done } = await visit('#/safety', { timezoneId: 'UTC' }, async page => {
-    const count = { counted, height: 1, books: '100000000', leaving: '0', amount: '90000000', missing: '10000000' }
+    const count = { counted, height: 1, books: '95000000', mustHold: '100000000', amount: '90000000', missing: '10000000' }
     await rewrite<Schemas['Status']>(page, /\/v1\/status/, s => Object.assign(s.custody.find(x => x.asset === 'btc') ?? {}, count))
   })
   await heading(page, /^Some reserves are missing/)

@@ -82,6 +82,12 @@ func (b Balance) Missing() fixed.Int {
 	return storage.Must(fixed.Sub(want, core.Lesser(have, want)))
 }
 
+// Required returns the smallest Amount at which nothing would have been missing.
+func (b Balance) Required() fixed.Int {
+	want := storage.Must(fixed.Add(storage.Must(fixed.Add(b.Books, b.Nobodys)), core.Lesser(b.Beyond, b.Amount)))
+	return storage.Must(fixed.Sub(want, core.Lesser(b.Leaving, want)))
+}
+
 // Move is the change of an asset's liabilities by the facts about one block height.
 type Move struct {
 	In  fixed.Int `cbor:"1,keyasint"`

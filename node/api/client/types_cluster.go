@@ -223,17 +223,18 @@ type Need struct {
 
 // Custody compares the attested balance of an asset at one block with the ledger's records. Amounts are base units.
 type Custody struct {
-	Asset   string     `json:"asset"`
-	Height  uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
-	Counted *time.Time `json:"counted,omitempty" doc:"The start time of the reconciliation to which amount, leaving, books and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0."`
-	Amount  string     `json:"amount" doc:"The balance at the cluster's addresses, in base units."`
-	Leaving string     `json:"leaving" doc:"The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units."`
-	Books   string     `json:"books" doc:"The amount that custody must hold according to the ledger, in base units."`
-	Nobodys string     `json:"unattributed" doc:"The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too."`
-	AtGas   string     `json:"unattributedAtGas" doc:"On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault."`
-	Missing string     `json:"missing" doc:"The shortfall of custody, in base units."`
-	Good    *time.Time `json:"good,omitempty" doc:"The start time of the latest successful reconciliation. If it is absent or more than ten minutes old, members sign no payouts of this asset."`
-	Halted  string     `json:"halted,omitempty" doc:"Why payouts of this asset are halted. Absent if they are not."`
+	Asset    string     `json:"asset"`
+	Height   uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
+	Counted  *time.Time `json:"counted,omitempty" doc:"The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0."`
+	Amount   string     `json:"amount" doc:"The balance at the cluster's addresses, in base units."`
+	Leaving  string     `json:"leaving" doc:"The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units."`
+	Books    string     `json:"books" doc:"The amount that custody must hold according to the ledger, in base units."`
+	MustHold string     `json:"mustHold,omitempty" doc:"What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too. Absent from nodes before release 0.6.0."`
+	Nobodys  string     `json:"unattributed" doc:"The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too."`
+	AtGas    string     `json:"unattributedAtGas" doc:"On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault."`
+	Missing  string     `json:"missing" doc:"The shortfall of custody, in base units."`
+	Good     *time.Time `json:"good,omitempty" doc:"The start time of the latest successful reconciliation. If it is absent or more than ten minutes old, members sign no payouts of this asset."`
+	Halted   string     `json:"halted,omitempty" doc:"Why payouts of this asset are halted. Absent if they are not."`
 }
 
 // Seat is a node's place in the committee's life cycle.

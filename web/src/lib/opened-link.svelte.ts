@@ -1,5 +1,5 @@
 /**
- * The payment link of a loan that this browser opened last. A link cannot report its result, so the app only reminds the user of it.
+ * The payment links of a loan that this browser has opened. A link cannot report its result, so the app only reminds the user of it.
  * It never takes the payment as made, and never hides a way to pay because of it.
  */
 import { net } from './cluster.svelte.ts'
@@ -17,7 +17,7 @@ export interface Payment {
 
 interface OpenedLink extends Payment {
   at: number
-  /** What the page listed at the same address when the link was opened. */
+  /** What the page listed at the same address when the link was opened, and what earlier links may still add to that. */
   listed: number
 }
 
@@ -32,26 +32,39 @@ const listed = (activities: Activity[], { pool, purpose }: Payment) =>
 let revision = $state(0)
 addEventListener('storage', () => revision++)
 
-function save(account: string, link: OpenedLink | undefined) {
+const sameAddress = (a: Payment, b: Payment) => a.pool === b.pool && a.purpose === b.purpose
+
+function recent(account: string): OpenedLink[] {
+  void revision
+  const links = stored<OpenedLink[]>(keyOf(account))
+  return Array.isArray(links) ? links.filter(link => net.now - link.at < remindMillis) : []
+}
+
+function save(account: string, links: OpenedLink[]) {
   try {
-    store(keyOf(account), link)
+    store(keyOf(account), links.length > 0 ? links : undefined)
     revision++
   } catch {
     // The link works without a reminder.
   }
 }
 
-export const noteLink = (account: string, payment: Payment, activities: Activity[]) =>
-  save(account, { ...payment, at: Date.now(), listed: listed(activities, payment) })
-
-export const forgetLink = (account: string) => save(account, undefined)
-
 /**
- * The link to remind the user of. The reminder ends while the page's own snapshot lists a further half of its amount, which
+ * The links to remind the user of. A reminder ends while the page's own snapshot lists a further half of its amount, which
  * allows for fees but not for a stranger's dust. Nothing is stored about that, so it returns beside a node that lags.
  */
-export function openedLink(account: string, activities: Activity[]): OpenedLink | undefined {
-  void revision
-  const link = stored<OpenedLink>(keyOf(account))
-  return link && net.now - link.at < remindMillis && listed(activities, link) - link.listed < Number(link.amount) / 2 ? link : undefined
+export const openedLinks = (account: string, activities: Activity[]) =>
+  recent(account).filter(link => listed(activities, link) - link.listed < Number(link.amount) / 2)
+
+/** Records a link, unless it is the same as one that is still open. */
+export function noteLink(account: string, payment: Payment, activities: Activity[]) {
+  const earlier = openedLinks(account, activities).filter(link => sameAddress(link, payment))
+  if (earlier.some(link => link.amount === payment.amount)) return
+  const expected = earlier.reduce((sum, link) => sum + Number(link.amount), listed(activities, payment))
+  save(account, [...recent(account), { ...payment, at: Date.now(), listed: expected }])
+}
+
+/** Forgets one link, or all links of a loan. */
+export function forgetLink(account: string, link?: OpenedLink) {
+  save(account, link ? recent(account).filter(other => other.at !== link.at || other.amount !== link.amount) : [])
 }

@@ -25,7 +25,7 @@ export function wouldSuspend(account: Account, pool: Pool, amount: string): bool
 
 /**
  * What the transfers that are on their way will change. A deposit that would be suspended is left out. Those that a halt or an outage
- * holds back may come too late, so no figure may rely on them.
+ * holds back may come too late, so only a further transfer of the same asset may rely on them, as it cannot count sooner.
  */
 export function pendingChanges(account: Account, activities: Activity[], pools: Pool[], wait: (pool: Pool) => { delayed: boolean }) {
   const changesIn = (pool: Pool): Change[] => {
@@ -41,7 +41,8 @@ export function pendingChanges(account: Account, activities: Activity[], pools: 
     return collateral > 0n || repaid > 0n ? [{ pool: pool.id, collateral, owed: -repaid }] : []
   }
   const of = (delayed: boolean) => pools.filter(pool => wait(pool).delayed === delayed).flatMap(changesIn)
-  return { timely: of(false), held: of(true) }
+  const [timely, held] = [of(false), of(true)]
+  return { timely, held, before: (pool: Pool) => [...timely, ...held.filter(change => change.pool === pool.id)] }
 }
 
 /** An escrow loan that is due can be liquidated until it is repaid in full, whatever its health. */

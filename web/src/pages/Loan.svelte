@@ -9,7 +9,7 @@ import { coins, price, short, ticker, when } from '../lib/format.ts'
 import { title } from '../lib/journey.ts'
 import { type LoanPage, loanPage, nextStep } from '../lib/loan.ts'
 import { loanIds } from '../lib/mine.svelte.ts'
-import { openedLink } from '../lib/opened-link.svelte.ts'
+import { openedLinks } from '../lib/opened-link.svelte.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
 import { isRemembered } from '../lib/receipts.svelte.ts'
 import { route } from '../lib/route.svelte.ts'
@@ -86,7 +86,7 @@ $effect(() => {
   untrack(() => signed.refresh())
 })
 const own = $derived(remembered || (signed.value !== undefined && signed.value === wallet.current?.signer))
-const opened = $derived(view?.missing !== undefined && openedLink(id, view.activities) !== undefined)
+const opened = $derived(view?.missing !== undefined && openedLinks(id, view.activities).length > 0)
 const tab = $derived.by(() => {
   if (!view) return 'Loan'
   if (!view.runs) return view.ending ?? 'Expired'

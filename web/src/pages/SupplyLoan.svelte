@@ -24,7 +24,7 @@ const data = ownAccount()
         {:else if account?.health.positions.some(p => Number(p.supplied) > 0)}
           <BorrowForm {account} {pools} />
         {:else}
-          <p>This wallet has supplied nothing yet.</p>
+          <p>This wallet has no supply yet. A deposit counts once it is credited.</p>
           <a class="button main" href="#/earn">Supply</a>
         {/if}
       </section>

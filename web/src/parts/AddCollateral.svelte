@@ -10,6 +10,7 @@ import { transferForm } from '../lib/transfer-forms.ts'
 import type { Schemas } from '../lib/types.ts'
 import { senderOn } from '../lib/wallet.svelte.ts'
 import DepositField from './DepositField.svelte'
+import LinkReminder from './LinkReminder.svelte'
 import Projection from './Projection.svelte'
 import Slip from './Slip.svelte'
 
@@ -25,7 +26,7 @@ const { deposits, much } = $derived(transferForm('add', account.id, pool.id, act
 const { fee, minimum } = $derived(transferTerms(account, pool, 'add'))
 const amount = $derived(depositAmount(much.value, pool, minimum).amount)
 const wait = liveWait()
-const pending = $derived(pendingChanges(account, activities, pools, wait).timely)
+const pending = $derived(pendingChanges(account, activities, pools, wait).before(pool))
 const restoring = $derived(
   Number(healthOf(account.health, pools)) < goodFrom ? amountToRestore('add', pool, account, pools, pending) : undefined,
 )
@@ -45,6 +46,7 @@ const restoring = $derived(
       {/if}
     </dd>
   </Projection>
+  <LinkReminder account={account.id} {activities} />
 {/snippet}
 
 {#snippet suggestion()}

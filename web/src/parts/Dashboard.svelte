@@ -30,8 +30,8 @@ const data = live(single ? [`account:${subject}`, 'markets'] : ['markets'], c =>
 const holdings = $derived(data.value?.holdings ?? [])
 const first = $derived(holdings[0]?.account)
 const signer = $derived(wallet.current?.signer ?? '')
-/** Anybody can name a wallet as the return address of an unsigned loan, so that does not make the loan its own. */
-const own = $derived(single ? !first?.loan?.receipt && first?.controllers.includes(signer) : subject === signer)
+/** One node could name any wallet as an account's controller, so an account that a link names is never called the user's own. */
+const own = $derived(!single && subject === signer)
 const who = $derived(own ? 'You have' : single ? 'This account has' : 'This wallet has')
 /** On a wallet's dashboard, a loan is one line that leads to its own page. */
 const detailed = $derived(holdings.filter(h => single || !isLoan(h.account)))
@@ -77,12 +77,15 @@ const loansFirst = $derived(open.some(h => inDanger(healthOf(h.account.health, d
     {#if loansFirst}
       <Loans {pools} {holdings} separate={detailed.length > 0} />
     {/if}
-    <!-- A loan is paid only on its own page, which shows whose it is. -->
+    <!-- A simple or escrow loan is managed on its own page, which shows whose it is. -->
     {#each detailed.filter(h => !isLoan(h.account)) as { account, activities } (account.id)}
       <div class="two">
         <div>
           <Manage {c} {account} {activities} {pools} main={!loansFirst}>
             <h2>Loan against {own ? 'your' : 'this'} supply</h2>
+            {#if !own}
+              <p class="says"><b>Pay only if you know that this account is yours.</b></p>
+            {/if}
             <Health shown={healthOf(account.health, pools)} />
           </Manage>
         </div>

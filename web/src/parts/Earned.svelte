@@ -15,7 +15,9 @@ const { earned, lost, monthly } = $derived(earningsOf(position, summary))
 {#if lost}
   <span class="danger">Your share of losses: {coins(lost, position, 'up')}</span>
 {/if}
-<small>{Number(monthly) > 0 ? `About ${coins(monthly, position)} a month at this rate` : 'It earns once others borrow it'}</small>
+<small
+  >{Number(position.supplyApy) > 0 ? `About ${coins(monthly, position)} a month at this rate` : 'It earns once others borrow it'}</small
+>
 
 <style>
 span,

@@ -11,6 +11,7 @@ import { transferForm } from '../lib/transfer-forms.ts'
 import type { Schemas } from '../lib/types.ts'
 import { onNetwork, refusal } from '../lib/words.ts'
 import DepositField from './DepositField.svelte'
+import LinkReminder from './LinkReminder.svelte'
 import Projection from './Projection.svelte'
 import Slip from './Slip.svelte'
 
@@ -36,7 +37,7 @@ const part = $derived(depositAmount(much.value, pool, minimum).amount)
 const tooMuch = $derived(inPart && part !== undefined && toUnits(part, pool.decimals) > toUnits(full, pool.decimals))
 const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
 const wait = liveWait()
-const pending = $derived(pendingChanges(account, activities, pools, wait).timely)
+const pending = $derived(pendingChanges(account, activities, pools, wait).before(pool))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
@@ -67,6 +68,7 @@ const note = $derived.by(() => {
       {/if}
     </dd>
   </Projection>
+  <LinkReminder account={account.id} {activities} />
 {/snippet}
 
 {#if Number(full) === 0 && !Number(quote?.incoming)}

@@ -4,6 +4,7 @@ import type { Coffer } from 'coffer-sdk'
 import { type Receipt, receiptLink } from 'coffer-sdk/unsigned/receipt.ts'
 import { tick } from 'svelte'
 import { download } from '../escrow/download.ts'
+import { forgetLink } from '../lib/opened-link.svelte.ts'
 import { isRemembered, setRemembered } from '../lib/receipts.svelte.ts'
 import { assetName } from '../lib/unsigned.ts'
 import { failure } from '../lib/words.ts'
@@ -18,6 +19,7 @@ let failed = $state('')
 const remembered = $derived(isRemembered(receipt))
 
 function remember(on: boolean) {
+  if (!on) forgetLink(receipt.account)
   failed = setRemembered(receipt, on) ? '' : 'This browser’s storage is full or blocked. Save the receipt instead.'
 }
 

@@ -9,7 +9,7 @@ import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { coins, exact, ticker } from '../lib/format.ts'
 import { isHalted, needsSweep } from '../lib/halt.ts'
 import { mistakes } from '../lib/networks.ts'
-import { noteLink, openedLink } from '../lib/opened-link.svelte.ts'
+import { noteLink, openedLinks } from '../lib/opened-link.svelte.ts'
 import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -91,10 +91,7 @@ let custom = $derived.by(() => {
 const amount = $derived(custom && asset && senderOn(asset.caip2) ? undefined : requested)
 /** Internet Identity, the only connector for the Internet Computer, cannot send. Litecoin has no connector. */
 const connectable = $derived(asset && asset.chain !== 'icp' && canSign(asset.caip2))
-const opened = $derived.by(() => {
-  const link = activities && openedLink(account, activities)
-  return link?.pool === pool && link.purpose === purpose && link.amount === amount
-})
+const opened = $derived(openedLinks(account, activities ?? []).some(link => activities && link.pool === pool && link.purpose === purpose))
 let repinned = $state(0)
 const shown = $derived.by(() => {
   void wanted
