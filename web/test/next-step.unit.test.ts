@@ -79,10 +79,10 @@ test('a repayment that a halt holds back is not asked for a second time', async 
   assert.doesNotMatch(await actions(loan({ incoming: '2640', fullRepay: '4765' }), halted), /Repay 2,?640 USDT/)
 })
 
-test('collateral that an outage holds back is not asked for again as the main action', async () => {
+test('collateral that an outage holds back is not asked for again', async () => {
   const props = { account: loan(), activities: [seen('0.111')], pools: [btc, halted], debt: halted, collateral: btc, open: '' }
   const html = await htmlOf('parts/LoanActions.svelte', props, { value: { chains: [{ name: 'btc', stalled: true }] } })
-  assert.deepEqual(html.match(/<(a|button) [^>]*\bmain\b.*?<\/\1>/gs)?.map(plain), ['Track your transfer'])
+  assert.doesNotMatch(plain(html), /Add 0\.111 BTC/)
 })
 
 test('a held repayment does not hide that the collateral just sent will count', async () => {
@@ -124,16 +124,29 @@ test('a link that was followed does not become the main action again when the pr
 test('declining a second link keeps the reminder of the first, which was paid', () => {
   noteLink(id, { pool: 'btc', purpose: 'supply', amount: '0.111' }, [])
   noteLink(id, { pool: 'eth', purpose: 'repay', amount: '1' }, [])
-  noteLink(id, { pool: 'btc', purpose: 'supply', amount: '0.111' }, [])
   forgetLink(id, openedLinks(id, [])[1])
   assert.deepEqual(reminded([]), ['0.111'])
 })
 
-test('the arrival of an earlier transfer does not end the reminder of a later one', () => {
-  noteLink(id, { pool: 'btc', purpose: 'supply', amount: '0.111' }, [])
-  noteLink(id, { pool: 'btc', purpose: 'supply', amount: '0.05' }, [])
-  assert.deepEqual(reminded([seen('0.111')]), ['0.05'])
-  assert.deepEqual(reminded([seen('0.111'), seen('0.05')]), [])
+test('two taps and one payment leave no reminder', () => {
+  for (const amount of ['0.111', '0.112']) noteLink(id, { pool: 'btc', purpose: 'supply', amount }, [])
+  assert.deepEqual([reminded([]), reminded([seen('0.112')])], [['0.112'], []])
+})
+
+test('opening a link again renews its reminder', t => {
+  const open = () => noteLink(id, { pool: 'btc', purpose: 'supply', amount: '0.111' }, [])
+  t.mock.timers.enable({ apis: ['Date'], now: net.now - 86_000_000 })
+  open()
+  t.mock.timers.setTime(net.now)
+  open()
+  assert.equal(openedLinks(id, [])[0].at, net.now)
+})
+
+test('a small transfer that a halt holds back does not replace the rescue', async () => {
+  const account = loan({ incoming: '10', fullRepay: '7395' }, { escrow: { height: 100, dueHeight: 100 } })
+  const text = await actions(account, halted)
+  assert.match(text, /Repay 7395 USDT/)
+  assert.doesNotMatch(text, /Track your transfer/)
 })
 
 test('a small supply in a pool that pays interest is not told that nobody borrows', async () => {

@@ -17,7 +17,7 @@ export interface Payment {
 
 interface OpenedLink extends Payment {
   at: number
-  /** What the page listed at the same address when the link was opened, and what earlier links may still add to that. */
+  /** What the page listed at the same address when the link was opened. */
   listed: number
 }
 
@@ -56,15 +56,12 @@ function save(account: string, links: OpenedLink[]) {
 export const openedLinks = (account: string, activities: Activity[]) =>
   recent(account).filter(link => listed(activities, link) - link.listed < Number(link.amount) / 2)
 
-/** Records a link, unless it is the same as one that is still open. */
+/** Records a link in place of an earlier one to the same address, because nothing tells which of several a deposit belongs to. */
 export function noteLink(account: string, payment: Payment, activities: Activity[]) {
-  const earlier = openedLinks(account, activities).filter(link => sameAddress(link, payment))
-  if (earlier.some(link => link.amount === payment.amount)) return
-  const expected = earlier.reduce((sum, link) => sum + Number(link.amount), listed(activities, payment))
-  save(account, [...recent(account), { ...payment, at: Date.now(), listed: expected }])
+  const others = recent(account).filter(link => !sameAddress(link, payment))
+  save(account, [...others, { ...payment, at: Date.now(), listed: listed(activities, payment) }])
 }
 
 /** Forgets one link, or all links of a loan. */
-export function forgetLink(account: string, link?: OpenedLink) {
-  save(account, link ? recent(account).filter(other => other.at !== link.at || other.amount !== link.amount) : [])
-}
+export const forgetLink = (account: string, link?: Payment) =>
+  save(account, link ? recent(account).filter(other => !sameAddress(other, link)) : [])

@@ -56,9 +56,6 @@ const options = $derived.by(() => {
   return !add ? [repay] : urgent && add.amount && (add.works || !repay.works) ? [add, repay] : [repay, add]
 })
 
-/** Nothing more can be done, also if every further transfer would be held back like those that were sent. */
-const waiting = $derived(settled || (urgent && held.length > 0 && !options.some(option => option.works)))
-
 type Option = (typeof options)[number]
 const formOf = ({ action, pool }: Option) => transferForm(action, account.id, pool.id, activities)
 
@@ -107,13 +104,13 @@ $effect(() => {
     {/each}
   </p>
 {/if}
-{#if waiting && leads}
+{#if settled && leads}
   <a class="button main" href="#/account/{account.id}">Track your transfer</a>
 {/if}
 <div class={['actions', { urgent }]}>
   {#each options as option, i (option.action)}
     {const { action, pool, amount, note } = $derived(option)}
-    <button type="button" class={{ main: leads && i === 0 && !waiting }} aria-pressed={open === action} onclick={() => choose(option)}>
+    <button type="button" class={{ main: leads && i === 0 && !settled }} aria-pressed={open === action} onclick={() => choose(option)}>
       {action === 'add' ? 'Add' : 'Repay'}
       {amount ? exact(amount, pool) + which(pool) : action === 'add' ? 'collateral' : ''}
       {#if urgent}

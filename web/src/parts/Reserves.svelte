@@ -58,8 +58,8 @@ const all = pools()
         </tbody>
       </table>
       <p class="under small">
-        Coffer must hold the deposits that are not lent out, and the operators’ coins for fees. Transfers after the count and bitcoin in
-        escrow are not included.
+        What must be held is mainly the deposits that are not lent out, and the operators’ coins for fees. Transfers after the count and
+        bitcoin in escrow are not included.
       </p>
     {/snippet}
   </Fresh>
