@@ -227,6 +227,7 @@ func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code
 	}
 	x.scheduleReturns(&before.s)
 	x.closeRepaidEscrows(&before.s)
+	x.followPlacements(&before.s)
 	x.bookPostponedLosses(postponing)
 	if err := x.s.checkTouched(&before.s); err != nil {
 		panic(err)

@@ -110,6 +110,8 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.committee().SignKeyNotice)
 	case KindScanned:
 		return handle(a, x.scanned)
+	case KindPlacementSpent:
+		return handle(a, x.placementSpent)
 	case KindCosign:
 		return handle(a, escrowAttestation(x, (*escrows.Execution).Cosign))
 	case KindEscrowSigned:

@@ -85,7 +85,7 @@ func (s *State) Check() error {
 	if err := committeeOf(s).CheckBlamed(); err != nil {
 		return err
 	}
-	if err := errors.Join(lendingOf(s).CheckBonds(), s.checkExternal(), s.checkProtection(), lendingOf(s).CheckOffers(), escrowsOf(s).Check()); err != nil {
+	if err := errors.Join(lendingOf(s).CheckBonds(), s.checkExternal(), s.checkProtection(), lendingOf(s).CheckOffers(), escrowsOf(s).Check(), s.checkPlacements()); err != nil {
 		return err
 	}
 	if err := committeeOf(s).CheckCommittee(); err != nil {
@@ -323,7 +323,7 @@ func (s *State) checkWritten(before *State) error {
 func (s *State) checkAccount(id AccountID) error {
 	a, ok := s.Accounts.get(id)
 	if !ok {
-		if s.Bonds.has(id) || s.Loans.has(id) || s.Escrows.has(id) || s.Payouts.has(id) {
+		if s.Bonds.has(id) || s.Loans.has(id) || s.Escrows.has(id) || s.Payouts.has(id) || s.Placements.has(id) {
 			return fmt.Errorf("account %s was deleted without its bond, loan or payout list", id)
 		}
 		return nil
@@ -337,6 +337,9 @@ func (s *State) checkAccount(id AccountID) error {
 	}
 	if s.Escrows.has(id) {
 		err = errors.Join(err, escrowsOf(s).CheckEscrow(id))
+	}
+	if p, ok := s.Placements.get(id); ok {
+		err = errors.Join(err, s.checkPlacement(id, p))
 	}
 	return errors.Join(err, s.checkIdleIndex(a))
 }

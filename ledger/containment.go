@@ -100,6 +100,8 @@ func (s *State) chainOfFact(a *Attestation) string {
 		return bodyOf[RecentFact](a).Chain
 	case KindCosign, KindEscrowSigned:
 		return escrowChain
+	case KindPlacementSpent:
+		return Bitcoin
 	case KindDescendants:
 		return s.ChainOfCoin(s.Batches.at(bodyOf[Descendants](a).Batch).Anchor)
 	case KindFeeAbsurd:

@@ -377,7 +377,7 @@ func (s *State) QuoteTopUp(id AccountID, pool string, targetBps uint64, sighted 
 	a, p := v.Accounts.at(id), v.Pools.at(pool)
 	a.Unfinal = nil
 	legs, code := lendingOf(v).Legs(a, lending.AsClosed)
-	if code != OK || s.Escrows.has(id) { // An escrow is topped up at its own address.
+	if code != OK || s.Escrows.has(id) || (*lendingHost)(s).Defaulted(id) { // An escrow is topped up at its own address, and a default only repaid.
 		return DepositQuote{}, false
 	}
 	var c fixed.Calc

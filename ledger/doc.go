@@ -94,6 +94,8 @@
 //	loan_unsigned.go      simple loans that are opened without a signature
 //	escrow_loan.go        escrow loans in requests, attestations and the tick; escrow_queries.go reads them
 //	escrow_interest.go    the fixed rates of escrow loans, and the liquidity for them
+//	placement.go          custodians: the record of a placed coin, and the request to take one
+//	placement_phases.go   keeping, recalling and defaulting on a coin; placement_fee.go pays for keeping it
 //	protection.go         grace periods and delays of liquidation
 //	unread_tokens.go      grace periods for tokens that too few members can read
 //	held_funds.go         an account as it would be if Coffer had done its part; legacy_hidden_ether.go has an older rule

@@ -78,6 +78,9 @@ func (h *lendingHost) FixedRateOf(id AccountID, pool string) lending.FixedRate {
 	if e := h.Escrows.row(id); e != nil && e.Contract.Terms.Asset == pool {
 		return e.Interest
 	}
+	if p := h.Placements.row(id); p != nil && p.Phase == PlacementKept && pool == placedPool {
+		return lending.NewFixedRate(0, p.Kept)
+	}
 	return lending.FixedRate{}
 }
 

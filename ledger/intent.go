@@ -93,7 +93,7 @@ func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 
 // operate is the business of a request, after its nonce is used up.
 func (x *execution) operate(r Request) Code {
-	if x.s.barredByEscrow(r) {
+	if x.s.barredByEscrow(r) || r.Action == address.ActionBorrow && x.s.Placements.has(r.account) {
 		return NotAllowed
 	}
 	if code := x.s.mayMoveFunds(r); code != OK {
@@ -111,6 +111,8 @@ func (x *execution) operate(r Request) Code {
 	case address.ActionBorrow:
 		x.lending().EndLapsedOffers(r.account)
 		return x.pay(r, OutflowBorrow)
+	case address.ActionTakeCustody:
+		return x.takeCustody(r)
 	case address.ActionWithdraw:
 		return x.pay(r, OutflowWithdraw)
 	case address.ActionClaim:
@@ -184,6 +186,9 @@ func (x *execution) repayFromSupply(r Request) Code {
 }
 
 func (x *execution) repayOwnDebt(id AccountID, pool string, amount fixed.Int, all bool) Code {
+	if pool == placedPool {
+		x.recall(id, RecallSettlement)
+	}
 	paid, code := lendingOf(x.s).RepayFromSupply(id, pool, amount, all)
 	if code != OK {
 		return code

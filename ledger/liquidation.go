@@ -34,6 +34,7 @@ func (x *execution) liquidate(r Request) Code {
 	}
 	borrower := core.Hex16(r.Borrower)
 	x.refundQueuedBorrows(x.s.Accounts.at(borrower), &lending.QueuedPayouts{}) // A loss may have come since the last price round.
+	x.recall(borrower, RecallSettlement)
 	before := x.s.View()
 	lendingOf(before).Sync()
 	s := x.s

@@ -66,6 +66,9 @@ func (x *execution) fillOffer(r Request) Code {
 	case r.account == borrower:
 		return SelfLiquidation
 	}
+	if o.Pool == placedPool {
+		x.recall(borrower, RecallSettlement)
+	}
 	lendingOf(s).Sync()
 	z, code := lendingOf(s).SaleOf(s.Accounts.at(borrower), o)
 	if code != OK {

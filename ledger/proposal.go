@@ -124,7 +124,11 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, err er
 			return nil, all, fmt.Errorf("%s must be a whole number without leading zeros, or true or false if it is a switch", c.Name)
 		}
 	}
-	if err := all.Validate(); err != nil {
+	pooled := func(id string) (AssetParam, bool) {
+		a, _ := s.Asset(id)
+		return a, s.Pools.has(id)
+	}
+	if err := cmp.Or(all.Validate(), core.CheckCustodianPools(&all, pooled)); err != nil {
 		return nil, all, err
 	}
 	return pools, all, s.MaySetFeeLimits(changes)
@@ -225,11 +229,11 @@ func (s *State) Terms(p Proposal) Terms {
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
-	case c.Stepped() && v.Falls(c.Value), c.ChangesGuardians(),
+	case c.Stepped() && v.Falls(c.Value), c.ChangesGuardians(), c.Name == core.SettingCustodianShare && !v.Falls(c.Value),
 		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
 		return s.Params.LowerSeconds * 1000
 	case c.Pool != "" && (core.IsCap(c.Name) || c.IsFloor()) && v.Falls(c.Value),
-		(c.Name == core.SettingEscrowDebtCap || c.Name == core.SettingEscrowMaxLoan) && v.Falls(c.Value),
+		(c.Name == core.SettingEscrowDebtCap || c.Name == core.SettingEscrowMaxLoan || c.Name == core.SettingCustodianShare) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
 		return 0
 	}

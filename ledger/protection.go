@@ -215,7 +215,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	if hidesEther(queued, s, id) {
 		d.EtherUntil = s.Millis + countEtherMillis
 	}
-	if d.Reason, _ = s.delayOfLoan(a, queued); d.Reason != "" && s.liquidationPossible(legs) {
+	if d.Reason, _ = s.delayOfLoan(a, queued); d.Reason != "" && s.liquidationPossible(id, legs) {
 		d.Since = s.Millis
 	}
 	if d.Reason == DelayDeposit || d.Reason == lending.DelayPayout {
@@ -235,12 +235,15 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 
 // liquidationPossible reports whether pauses, halts and prices allow a liquidation of these legs. While
 // they do not, a delay keeps nobody waiting, and is not counted.
-func (s *State) liquidationPossible(legs []lending.Leg) bool {
+func (s *State) liquidationPossible(id AccountID, legs []lending.Leg) bool {
+	defaulted := (*lendingHost)(s).Defaulted(id)
 	return !s.Catching &&
 		slices.ContainsFunc(legs, func(l lending.Leg) bool {
 			return !l.Debt.IsZero() && lendingOf(s).Seizable(l.Pool) && !custodyOf(s).OnHaltedChain(l.Pool)
 		}) &&
-		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && lendingOf(s).Seizable(l.Pool) })
+		slices.ContainsFunc(legs, func(l lending.Leg) bool {
+			return !l.Collateral.IsZero() && (l.LT > 0 || defaulted) && lendingOf(s).Seizable(l.Pool)
+		})
 }
 
 // checkProtection verifies the records of this file and of rescue.go.

@@ -40,6 +40,9 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	if limit, found, ok := s.escrowNumbers(r, code); ok {
 		return limit, found
 	}
+	if limit, found, ok := s.custodyNumbers(r, code); ok {
+		return limit, found
+	}
 	c, amount := r.Command, lendingOf(s).Asked(r.Command)
 	account, pool := core.Hex16(c.Account), s.Pools.at(c.Pool)
 	acc := s.Accounts.at(account)

@@ -54,7 +54,7 @@ func (r Request) opensLoan() bool {
 // pays reports whether the request can lead to a payout.
 func (r Request) pays() bool {
 	return r.Action == address.ActionBorrow || r.Action == address.ActionWithdraw || r.Action == address.ActionClaim ||
-		r.opensLoan() || r.AutoWithdrawTo.Address != ""
+		r.Action == address.ActionTakeCustody || r.opensLoan() || r.AutoWithdrawTo.Address != ""
 }
 
 // Judge runs the checks that Apply would run now on in, whose text was parsed as r, before it

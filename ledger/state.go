@@ -174,6 +174,8 @@ type State struct {
 	IdleEscrows   textByName       `cbor:"217,keyasint,omitzero"`  // those that never got a coin, by the end of their window
 	EscrowLent    uint64           `cbor:"218,keyasint,omitempty"` // the amounts of EscrowLoans, in whole dollars
 
+	Placements placementByAccount `cbor:"252,keyasint,omitzero"` // the coins that custodians hold (placement.go)
+
 	Archive    ArchiveHead `cbor:"200,keyasint,omitzero"`  // of the finished records that have left the state (archive.go)
 	ArchiveDue uint64      `cbor:"201,keyasint,omitempty"` // ledger time of the next archiving step, ms
 	Tombstones Tombstones  `cbor:"202,keyasint,omitzero"`  // of archived deposits and payouts
@@ -294,6 +296,7 @@ func (s *State) share() {
 	s.EscrowWakes.share()
 	s.IdleEscrows.share()
 	s.PrunedLoans.share()
+	s.Placements.share()
 }
 
 // Frozen returns a View for any number of concurrent readers, who may take

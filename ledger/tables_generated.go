@@ -369,6 +369,40 @@ func (t *escrowByAccount) put(k AccountID, v Escrow)        { escrowByAccountRow
 func (t *escrowByAccount) delete(k AccountID)               { t.rows.Delete(k) }
 func (t *escrowByAccount) share()                           { t.rows.Share() }
 
+type placementByAccount struct{ rows storage.Untyped[AccountID] }
+
+func placementByAccountRows(t *placementByAccount) *storage.Table[AccountID, Placement] {
+	return (*storage.Table[AccountID, Placement])(&t.rows)
+}
+
+func (t *placementByAccount) Get(k AccountID) (Placement, bool) {
+	return storage.Get[Placement](&t.rows, k)
+}
+func (t *placementByAccount) All() iter.Seq2[AccountID, Placement] {
+	return storage.All[Placement](&t.rows)
+}
+func (t *placementByAccount) From(k AccountID) iter.Seq2[AccountID, Placement] {
+	return storage.From[Placement](&t.rows, k)
+}
+func (t *placementByAccount) Len() int                    { return t.rows.Len() }
+func (t placementByAccount) IsZero() bool                 { return t.rows.IsZero() }
+func (t placementByAccount) MarshalCBOR() ([]byte, error) { return t.rows.MarshalCBOR() }
+func (t *placementByAccount) UnmarshalCBOR(b []byte) error {
+	return placementByAccountRows(t).UnmarshalCBOR(b)
+}
+func (t *placementByAccount) row(k AccountID) *Placement        { return placementByAccountRows(t).Row(k) }
+func (t *placementByAccount) get(k AccountID) (Placement, bool) { return t.Get(k) }
+func (t *placementByAccount) at(k AccountID) Placement          { return placementByAccountRows(t).At(k) }
+func (t *placementByAccount) has(k AccountID) bool              { return t.rows.Has(k) }
+func (t *placementByAccount) first() (AccountID, Placement, bool) {
+	return placementByAccountRows(t).First()
+}
+func (t *placementByAccount) keys() []AccountID            { return t.rows.Keys() }
+func (t *placementByAccount) len() int                     { return t.rows.Len() }
+func (t *placementByAccount) put(k AccountID, v Placement) { placementByAccountRows(t).Put(k, v) }
+func (t *placementByAccount) delete(k AccountID)           { t.rows.Delete(k) }
+func (t *placementByAccount) share()                       { t.rows.Share() }
+
 type escrowCoinByName struct{ rows storage.Untyped[string] }
 
 func escrowCoinByNameRows(t *escrowCoinByName) *storage.Table[string, EscrowCoin] {

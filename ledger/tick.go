@@ -22,6 +22,10 @@ func (x *execution) tick() {
 	if beat && s.Pledges.len()+s.Ceilings.len() > 0 {
 		x.containedTask("pledges", func(x *execution) { x.lending().ReleaseRescued() })
 	}
+	if beat && s.Placements.len() > 0 { // The accrual then finds a default at once.
+		x.containedTask("placements", (*execution).reviewPlacements)
+		x.containedTask("custodian fees", (*execution).payCustodians)
+	}
 	if beat {
 		x.task("accrue", func(x *execution) {
 			x.s.LastTick = mark

@@ -11,7 +11,7 @@ import (
 
 // The depositors' veto lets those with more than half of all supply, net of debt, stop a decision
 // during its delay (spec: committee §9). Members choose whether to enable it. It always applies to
-// treasury payments and to changes of the guardians, who protect depositors from the members.
+// treasury payments, to the share of custodians and to changes of the guardians, who protect depositors from the members.
 
 // Objection is an account's vote for a veto. It counts with the lesser of the account's stake then
 // and at the count, so that coins that are moved between accounts count once.
@@ -26,8 +26,8 @@ const maxObjections = 1000
 // Vetoable reports whether depositors may object to a ballot now.
 func (s *State) Vetoable(b Ballot) bool {
 	may := s.Params.DepositorVeto || b.Proposal.Kind == ProposeTreasury || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
-		// A higher cover limit is included, because another vote can make it a lower one while it waits.
-		return c.ChangesGuardians() || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
+		// Both directions of a limit are included, because another vote can reverse the direction while it waits.
+		return c.ChangesGuardians() || c.Name == core.SettingCustodianShare || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
 	})
 	return may && b.Passed != 0 && !b.Stepping && s.Millis <= b.Passed+b.Delay/2
 }
@@ -147,6 +147,11 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 		}
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
 		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(debt, p.BorrowIndex, fixed.Ray), price.Low, unit))
+	}
+	for id, p := range s.Placements.All() { // The debt of a kept coin is not among the pool's DebtShares.
+		if l := lendingOf(s).EmptyLeg(placedPool, lending.AsClosed); p.Phase == PlacementKept {
+			owes = c.Add(owes, c.Int(l.CollValue(lendingOf(s).Owed(id, placedPool))))
+		}
 	}
 	return c.Sub(has, core.Lesser(has, owes))
 }

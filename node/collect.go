@@ -443,7 +443,7 @@ func (f *figures) ages(now time.Time) map[string]time.Duration {
 var factNames = map[ledger.Kind]string{
 	ledger.KindInflow: "inflow", ledger.KindSpent: "spent", ledger.KindUnmined: "unmined", ledger.KindFinal: "final", ledger.KindFloat: "float",
 	ledger.KindRepaySeen: "repay-seen", ledger.KindReversed: "reversed", ledger.KindDeepFork: "deep-fork", ledger.KindForeign: "foreign",
-	ledger.KindConflict: "conflict",
+	ledger.KindConflict: "conflict", ledger.KindPlacementSpent: "placement-spent",
 }
 
 // watch looks once a second.

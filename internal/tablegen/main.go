@@ -26,6 +26,7 @@ var tables = []struct{ Name, Key, Value string }{
 	{"drawByName", "string", "Draw"},
 	{"epochInfoByNumber", "uint64", "EpochInfo"},
 	{"escrowByAccount", "AccountID", "Escrow"},
+	{"placementByAccount", "AccountID", "Placement"},
 	{"escrowCoinByName", "string", "EscrowCoin"},
 	{"externalBondByName", "string", "ExternalBond"},
 	{"faultByName", "string", "Fault"},

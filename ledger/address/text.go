@@ -135,6 +135,7 @@ const (
 	ActionRefillFloat         = "Refill float"
 	ActionReturnToken         = "Return token"
 	ActionOpenEscrow          = "Open escrow"
+	ActionTakeCustody         = "Take custody"
 	ActionCancel              = "Cancel"
 )
 
@@ -196,6 +197,7 @@ func actions() []action {
 		{name: ActionRefillFloat, fields: []field{amountOrMax, pool}, since: 4},
 		{name: ActionReturnToken, fields: []field{from, tokenField(), unitsField(), to, feePool, maxFee}, since: 4},
 		{name: ActionOpenEscrow, fields: escrowFields(amount, pool, to, maxFee), check: checkOpenEscrow, since: 4},
+		{name: ActionTakeCustody, fields: []field{amount, to, maxFee}, check: inBitcoinPool, since: 6},
 		{name: ActionCancel},
 	}
 }
@@ -243,6 +245,12 @@ func checkOpenLoan(c *Command) error {
 	if c.Account != LoanID(c.Cluster, c.Signer, c.Nonce) {
 		return malformed("the Account field does not match the Signer, Cluster and Nonce fields")
 	}
+	return nil
+}
+
+// inBitcoinPool sets the pool of a request whose text names none, because it can only be Bitcoin's.
+func inBitcoinPool(c *Command) error {
+	c.Pool = ChainBTC
 	return nil
 }
 

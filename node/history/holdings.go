@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // Holding is an account's position in one asset. The fields are decimal numbers; empty means 0.
@@ -127,6 +128,9 @@ func holdingsOf(s *ledger.State, id ledger.AccountID) map[string]Holding {
 		h := Holding{SupplyShares: text(at.Supply), DebtShares: text(at.Debt)}
 		if r := loan.Interest; !r.IsZero() && !at.Debt.IsZero() && at.Pool == loan.Contract.Terms.Asset {
 			h.Fixed = FixedIndex{r.Since, r.Index.String(), r.PerBlock.String()}
+		}
+		if p, _ := s.Placements.Get(id); p.Phase == ledger.PlacementKept && at.Pool == address.ChainBTC {
+			h.Fixed = FixedIndex{Index: ray.String(), PerBlock: "0"}
 		}
 		out[at.Pool] = h
 	}

@@ -39,6 +39,8 @@ type World struct {
 	Vouched        bool // other members confirm that this node's state is of the intended history
 	Returns        bool // restored from a backup, and ready to receive new key shares
 
+	SpentCoins []string // the KeptCoins that the member's chain node does not have unspent
+
 	Connected []ledger.MemberID // the members that this node hears from; set only while a committee change is queued
 }
 
@@ -155,7 +157,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	for _, f := range largestByTurns(v, w.Self, deposits) {
 		say(ledger.KindInflow, f)
 	}
-	out = slices.Concat(out, all[first:], releases)
+	out = slices.Concat(out, all[first:], spentPlacements(v, w), releases)
 	if awaitsClock(v, seat, w, out) {
 		return nil
 	}

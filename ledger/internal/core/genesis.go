@@ -130,6 +130,13 @@ type Params struct {
 	// pool's rate at its optimal utilization.
 	EscrowFixedRateBps uint64 `cbor:"88,keyasint,omitempty" toml:",omitempty,omitzero"`
 
+	// Custodians (docs/protocol/custodians.md), from protocol version 6 on. They are off with a share of 0. The other
+	// three have defaults while they are nil, and their values are never changed in place.
+	CustodianShareBps      uint64  `cbor:"90,keyasint,omitempty" toml:",omitempty,omitzero"` // the highest utilization of the Bitcoin pool after a placement
+	CustodianFeeBps        *uint64 `cbor:"91,keyasint,omitempty" toml:",omitempty"`          // per year; the default is 50
+	CustodianFeePool       *string `cbor:"92,keyasint,omitempty" toml:",omitempty"`          // whose treasury pays the fee; the default is usdt.eth
+	CustodianReturnSeconds *uint64 `cbor:"93,keyasint,omitempty" toml:",omitempty"`          // the default is two days
+
 	// External bonds (ledger/external_bond.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together

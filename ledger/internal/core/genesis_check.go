@@ -101,7 +101,13 @@ func (g Genesis) Validate() error {
 	if g.Version < FixedRates.Since() && g.Params.EscrowFixedRateBps != 0 {
 		return errors.New("the fixed rate of escrow loans (EscrowFixedRateBps) needs protocol version 5")
 	}
-	return g.Params.Validate()
+	if g.Version < Custodians.Since() && g.Params.namesCustodians() {
+		return errors.New("custodians need protocol version 6")
+	}
+	return cmp.Or(g.Params.Validate(), CheckCustodianPools(&g.Params, func(id string) (AssetParam, bool) {
+		a, _ := g.Asset(id)
+		return a, slices.ContainsFunc(g.Pools, func(p PoolParam) bool { return p.Asset == id })
+	}))
 }
 
 // Validate returns an error if a chain's parameters are invalid under protocol version v.
@@ -193,7 +199,7 @@ func (p Params) Validate() error {
 	case p.SweepMultiple == 0 || p.SweepMultiple > 1000:
 		return fmt.Errorf("the sweep multiple (SweepMultiple) is %d, but must be between 1 and 1000", p.SweepMultiple)
 	}
-	return cmp.Or(p.validatePolicy(), p.validateEscrows())
+	return cmp.Or(p.validatePolicy(), p.validateEscrows(), p.validateCustodians())
 }
 
 // maxFloatDiscountBps limits the surcharge on a user's gas to a tenth.

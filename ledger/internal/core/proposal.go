@@ -187,6 +187,8 @@ func (c Change) Since() uint64 {
 		return FixedRates.Since()
 	case c.OfEscrows():
 		return Escrows.Since()
+	case c.ofCustodians():
+		return Custodians.Since()
 	case c.Name == SettingGasWindow:
 		return GasWindow.Since()
 	case c.OfChain():

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -8,10 +9,39 @@ import (
 )
 
 // Param is a parameter that votes may change, under the name by which
-// proposals and operators call it. To is a *uint64, *bool, *fixed.Int or *[]AccountID.
+// proposals and operators call it. To is a *uint64, *bool, *fixed.Int, *[]AccountID or an optional.
 type Param struct {
 	Name string
 	To   any
+}
+
+// optional is a setting with a default. It is absent from the state until it is set, and can then be zero.
+type optional[T uint64 | string] struct {
+	at       **T
+	fallback T
+}
+
+// textValue is the interface of every optional.
+type textValue interface {
+	text() string
+	set(text string)
+}
+
+func (o optional[T]) text() string { return fmt.Sprint(valueOr(*o.at, o.fallback)) }
+
+// set replaces the pointer, because copies of the state share its value. Param.Set detects a text that is not valid.
+func (o optional[T]) set(text string) {
+	var v T
+	if _, err := fmt.Sscan(text, &v); err == nil {
+		*o.at = &v
+	}
+}
+
+func valueOr[T any](v *T, fallback T) T {
+	if v == nil {
+		return fallback
+	}
+	return *v
 }
 
 // Settings of one pool. Asset is its id; MinDebt and EmodeID are reserved.
@@ -47,7 +77,7 @@ func (p *Params) Settings() []Param {
 		{"insurance_bps", &p.InsuranceBps}, {"insurance", &p.Insurance},
 		{SettingGuardians, &p.Guardians}, {SettingGuardianQuorum, &p.GuardianQuorum}, {SettingTheftCover, &p.TheftCoverBps}, {SettingLossCover, &p.LossCoverBps},
 		{SettingDepositorVeto, &p.DepositorVeto}, {SettingOutageGrace, &p.OutageGraceSeconds}, {settingFloatDiscount, &p.FloatDiscountBps},
-	}, p.escrowSettings()...)
+	}, append(p.escrowSettings(), p.custodianSettings()...)...)
 }
 
 // Settings whose direction decides how long a change waits.
@@ -106,6 +136,8 @@ func (v Param) Text() string {
 		return to.String()
 	case *[]AccountID:
 		return strings.Join(*to, ",")
+	case textValue:
+		return to.text()
 	}
 	panic("ledger: a setting of no known type: " + v.Name)
 }
@@ -132,6 +164,8 @@ func (v Param) Set(text string) bool {
 		if text != "" {
 			*to = strings.Split(text, ",")
 		}
+	case textValue:
+		to.set(text)
 	}
 	return v.Text() == text
 }

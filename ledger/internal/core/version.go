@@ -186,6 +186,8 @@ const (
 	EtherHeights Feature = 6
 	// SmallCoins keeps a stranger's small coins from blocking a merge, or from costing a payout its place in the queue.
 	SmallCoins Feature = 6
+	// Custodians lets anybody with enough collateral keep a coin of the Bitcoin pool under their own key.
+	Custodians Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.

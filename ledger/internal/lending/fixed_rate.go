@@ -67,6 +67,12 @@ func (s *State) DebtIndex(id core.AccountID, p *Pool) fixed.Int {
 	return p.BorrowIndex
 }
 
+// hasFixedRate reports whether an account's debt in a pool has an index of its own. Supply cannot settle such a debt,
+// because a settlement is computed and recorded at the pool's index. The caller must call ReleaseRate first.
+func (s *State) hasFixedRate(id core.AccountID, pool string) bool {
+	return !s.Host.FixedRateOf(id, pool).IsZero()
+}
+
 // AddDebt adds an amount to the debt of an account's position and of its pool, and returns the new shares.
 func (s *State) AddDebt(c *fixed.Calc, id core.AccountID, at *accounts.Position, p *Pool, amount fixed.Int) fixed.Int {
 	shares := c.MulDivCeil(amount, fixed.Ray, s.DebtIndex(id, p))
@@ -105,6 +111,19 @@ func (s *State) FixRate(id core.AccountID, pool string, bps uint64, principal, a
 	p.DebtShares, at.Debt = c.Sub(p.DebtShares, at.Debt), c.MulDivCeil(at.Debt, p.BorrowIndex, r.Index)
 	p.Fixed.add(&c, r, at.Debt)
 	return r, s.Store(&c, a, at, p)
+}
+
+// ReleaseRate converts an account's fixed-rate debt in a pool to the variable rate. Afterward, the caller must make
+// Host.FixedRateOf return the zero value.
+func (s *State) ReleaseRate(id core.AccountID, pool string) core.Code {
+	s.Sync()
+	a, p, _ := s.Book(id, pool)
+	at := a.Position(pool)
+	var c fixed.Calc
+	shares := c.MulDivCeil(at.Debt, s.DebtIndex(id, &p), p.BorrowIndex)
+	s.burnDebt(&c, id, &at, &p, at.Debt)
+	at.Debt, p.DebtShares = shares, c.Add(p.DebtShares, shares)
+	return s.Store(&c, a, at, p)
 }
 
 // StartRate returns the index of a fixed-rate debt whose own has not grown yet, and that bears interest from now on.
@@ -161,10 +180,11 @@ func (p *Pool) fixedSupplyRate(c *fixed.Calc) fixed.Int {
 
 // RoomForFixedLoans returns the most that the pool can lend without exceeding its optimal utilization. A fixed rate
 // does not rise to bring cash back, so queued withdrawals count as paid.
-func (p Pool) RoomForFixedLoans() fixed.Int {
-	debt := p.Borrowed()
-	most := storage.Must(fixed.MulDivFloor(saturatingSum(p.Cash, debt), fixed.New(p.Param.Opt), fixed.Bps)) // Opt is below 100%.
-	return excessOver(most, debt)
+func (p Pool) RoomForFixedLoans() fixed.Int { return excessOver(DebtAt(p, p.Param.Opt), p.Borrowed()) }
+
+// DebtAt returns the debt at which a pool has a given utilization, if queued withdrawals count as paid.
+func DebtAt(p Pool, utilizationBps uint64) fixed.Int {
+	return storage.Must(fixed.MulDivFloor(saturatingSum(p.Cash, p.Borrowed()), fixed.New(utilizationBps), fixed.Bps))
 }
 
 // mostBlocksIn returns a number of blocks that Bitcoin exceeds in a period less than once in 1,000 times.

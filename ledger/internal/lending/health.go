@@ -139,6 +139,9 @@ func (s *State) Leg(a accounts.Account, at accounts.Position, price core.Price, 
 	}
 	q := s.Quote(p, price, how)
 	l, err := q.leg(s, &a, at)
+	if s.Host.Defaulted(a.ID) {
+		l.LT, l.LTV = 0, 0
+	}
 	if how == Cautious && s.Version >= 3 && p.Impaired.Open { // Nobody borrows against their part of a deficit.
 		if left, limited := s.MayWithdraw(a, *p); limited {
 			l.Collateral = l.Collateral.Min(left)

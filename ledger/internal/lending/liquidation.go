@@ -299,6 +299,9 @@ func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accoun
 	if code != core.OK {
 		return code
 	}
+	if s.hasFixedRate(debtor.ID, debt.Pool) {
+		return core.NotAllowed
+	}
 	own, owed := liquidator.Position(debt.Pool), debtor.Position(debt.Pool)
 	counted := s.Collateral(debtor, debtor.Position(coll.Pool))
 	if err := l.convert(coll, debt, counted, owed.Debt, p.SupplyIndex, p.BorrowIndex, s.Pools.At(coll.Pool).SupplyIndex); err != nil {

@@ -133,7 +133,7 @@ func (z sale) trade(c *fixed.Calc, repaid, available fixed.Int) (Liquidation, ac
 	dp, cp := z.s.Pools.Row(z.Debt.Pool), z.s.Pools.Row(z.Coll.Pool)
 	var l Liquidation
 	l.Repaid, l.Seized = repaid, c.Narrow(fixed.WideFloor(repaid.Wide(), z.gives, z.takes)).Min(available)
-	c.Int(fixed.Int{}, l.convert(z.Coll, z.Debt, z.s.Collateral(a, has), owes.Debt, dp.SupplyIndex, dp.BorrowIndex, cp.SupplyIndex))
+	c.Int(fixed.Int{}, l.convert(z.Coll, z.Debt, z.s.Collateral(a, has), owes.Debt, dp.SupplyIndex, z.s.DebtIndex(a.ID, dp), cp.SupplyIndex))
 	has.Supply, owes.Debt = c.Sub(has.Supply, l.SharesSeized), c.Sub(owes.Debt, l.DebtBurnt)
 	return l, a.WithPosition(has).WithPosition(owes)
 }

@@ -496,6 +496,8 @@ func (s *State) repayFromSupply(id core.AccountID, pool string, amount fixed.Int
 		return paid, core.Arith
 	case at.Supply.Less(burn) || burn.IsZero() || paid.IsZero():
 		return paid, core.InsufficientBalance
+	case s.hasFixedRate(id, pool):
+		return paid, core.NotAllowed
 	}
 	if left, limited := s.MayWithdraw(a, p); limited && left.Less(paid) {
 		return paid, core.DeficitLimit

@@ -48,7 +48,7 @@ func (s *State) MinimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 	switch c.Action {
 	case address.ActionWithdraw, address.ActionRepayFromSupply:
 		least = pool.MinWithdraw
-	case address.ActionBorrow:
+	case address.ActionBorrow, address.ActionTakeCustody:
 		least = pool.MinBorrow
 	case address.ActionLockBond:
 		return s.LeastBond(core.Hex16(c.Account), s.BondID(c.Member, c.Pool), s.Pools.At(c.Pool)).String(), amount.String()
@@ -94,6 +94,7 @@ func (s *State) SeizureNumbers(c *address.Command, code core.Code, amount fixed.
 	}
 	z, _ := seize(legs, coll, debt, amount, SeizeRules{
 		Bonus: p.Bonus, Fee: p.LiqFee, Target: v.Params.TargetHF, Closing: v.Params.NotClosing, Covered: v.OnTheWay(debtor.ID, c.Pool),
+		AllSupply: v.Host.Defaulted(debtor.ID),
 	})
 	left := calc.Int(legs[debt].DebtValue(calc.Sub(legs[debt].Debt, z.Repaid)))
 	rest := calc.Int(legs[coll].CollValue(calc.Sub(legs[coll].Collateral, z.Seized)))
@@ -162,7 +163,7 @@ func (s *State) wouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool)
 	var calc fixed.Calc
 	coll, debt, lt, ltv := h.CollValue, h.DebtValue, h.SumLT, h.SumLTV
 	switch c.Action {
-	case address.ActionBorrow:
+	case address.ActionBorrow, address.ActionTakeCustody:
 		debt = calc.Add(debt, calc.MulDivCeil(amount, price.High, calc.Pow10(pool.Decimals)))
 	case address.ActionWithdraw:
 		amount = amount.Min(s.SuppliedIn(account, c.Pool))

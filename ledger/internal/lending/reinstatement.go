@@ -89,8 +89,9 @@ func (x *Execution) reinstateIn(c *fixed.Calc, id core.AccountID, pool string, m
 	}
 	a, p, _ := s.Book(id, pool)
 	at := a.Position(pool)
-	shares, mended := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex), amount.Min(p.Deficit)
-	at.Debt, p.DebtShares, p.Deficit = c.Add(at.Debt, shares), c.Add(p.DebtShares, shares), c.Sub(p.Deficit, mended)
+	mended := amount.Min(p.Deficit)
+	s.AddDebt(c, id, &at, &p, amount)
+	p.Deficit = c.Sub(p.Deficit, mended)
 	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(c.Sub(amount, mended), fixed.Ray, p.SupplyIndex))
 	s.Store(c, a, at, p.mend(s.Params.FreezeDeficitBps))
 	r.Amount = c.Sub(r.Amount, amount)

@@ -98,11 +98,18 @@ func (s *State) Unhealthy() []core.AccountID {
 	f := newFinder(s)
 	keys := f.candidates()
 	ids := make([]core.AccountID, 0, len(keys))
+	custodians := s.Host.Custodians() // The index knows only positions, and neither their zero rate nor their default.
+	for _, id := range custodians {
+		if h, code := s.WeighAccount(s.Accounts.At(id), AsClosed); code == core.OK && !h.Healthy() {
+			ids = append(ids, id)
+		}
+	}
 	for _, key := range keys {
 		if !f.weigh(key) {
 			continue
 		}
-		if id := accounts.IDOfKey(key); !s.securedByEscrow(id) {
+		id := accounts.IDOfKey(key)
+		if _, weighed := slices.BinarySearch(custodians, id); !weighed && !s.securedByEscrow(id) {
 			ids = append(ids, id)
 		}
 	}

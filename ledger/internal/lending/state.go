@@ -91,6 +91,10 @@ type Host interface {
 	Escrowed(id core.AccountID) Escrowed
 	// FixedRateOf returns the index of an account's debt in a pool, or the zero value if its rate is variable.
 	FixedRateOf(id core.AccountID, pool string) FixedRate
+	// Custodians returns the accounts that have a placement, in ascending order.
+	Custodians() []core.AccountID
+	// Defaulted reports whether an account has missed the deadline of its placement. Its thresholds are then zero.
+	Defaulted(id core.AccountID) bool
 	// SuspendsSupply reports whether an account is or was that of an escrow loan, and may therefore have no supply.
 	SuspendsSupply(id core.AccountID) bool
 	// Converted reports whether an account has been converted to protocol version 3.

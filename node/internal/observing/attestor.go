@@ -114,6 +114,7 @@ func (n *Attestor) world(ctx context.Context, v *ledger.State) plan.World {
 	caughtUp := InTouch(n.sources.Consensus.Status()) && n.knowsForeign(ctx, seen, at)
 	w := n.sources.Facts(v)
 	w.Self, w.Said, w.Seen, w.CaughtUp, w.Vouched = n.Self(), n.sources.Sender.said, seen, caughtUp, n.sources.Consensus.Vouched()
+	w.SpentCoins = n.sources.Observer.kept.lastSpent()
 	if v.Opening != nil && v.Opening.Head != (ledger.Hash{}) {
 		if c, ok := n.sources.Consensus.FlipCertificate(v.Opening.Height); ok {
 			w.Flip = &c

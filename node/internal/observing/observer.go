@@ -38,6 +38,7 @@ type Observer struct {
 	strays strays
 	hints  polling.Hints
 	tokens unreadTokens
+	kept   keptCoins
 
 	// Approved returns the height of this node's persisted approval. It may be nil, and must be set before Follow
 	// is called.
@@ -204,6 +205,11 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				}
 				if last.Behind > 0 {
 					continue
+				}
+				if name == ledger.Bitcoin {
+					if err := n.kept.check(ctx, chain, v, last); err != nil && ctx.Err() == nil {
+						n.Log().Warn("cannot check whether the custodians' coins are unspent", slog.Any("err", err))
+					}
 				}
 			}
 		}
