@@ -708,7 +708,8 @@ var (
 )
 
 func mayNameBitcoin(f source) bool {
-	return bitcoinOnly[f.path] != "" || strings.Contains(f.path, "bond") || strings.Contains(f.path, "escrow")
+	return bitcoinOnly[f.path] != "" || strings.Contains(f.path, "bond") || strings.Contains(f.path, "escrow") ||
+		strings.Contains(f.path, "placement") || strings.Contains(f.path, "custodian")
 }
 
 // bitcoinConstants returns where a file names Bitcoin. Fields of that name hold the data of any UTXO chain.

@@ -102,6 +102,9 @@ func (s *State) forgetUnplanned(o Outflow) {
 
 // BorrowLimit is MaxBorrow within the hourly outflow cap.
 func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
+	if s.Placements.has(id) {
+		return RequestLimit{By: NotAllowed}
+	}
 	return s.payoutLimit(id, pool, s.MaxBorrow(id, pool), s.Pools.at(pool).Param.MinBorrow, func(v *State, amount fixed.Int) Code {
 		_, code := lendingOf(v).Borrow(id, pool, amount)
 		return code

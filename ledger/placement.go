@@ -7,7 +7,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
@@ -15,6 +14,9 @@ import (
 // A custodian holds one coin of the Bitcoin pool under their own key (docs/protocol/custodians.md). The placement is
 // an ordinary loan with two differences: it earns a fee instead of costing interest while the coin stays unspent, and
 // it has a deadline afterward. Its payout, repayment, liquidation and losses are those of every loan.
+
+// Custodians is the feature of this file.
+const Custodians = core.Custodians
 
 // placedPool is the only pool that has custodians.
 const placedPool = core.BtcAsset
@@ -106,8 +108,8 @@ func (s *State) mayTakeCustody(r Request) (code Code, why string) {
 		return NotAllowed, "An account with debt, or with a loan that is still being paid out, cannot take custody. Repay the debt first, or use another account."
 	case s.Placements.len() >= maxPlacements:
 		return NotAllowed, fmt.Sprintf("The cluster already has %d custodians, which is the limit. Try again later.", maxPlacements)
-	case r.refused || !slices.Contains(Controllers(a), r.To.String()) || !isSingleKeySegwit(r.To):
-		return DestinationRefused, "The coin must go to a P2WPKH or P2TR address that is a wallet of this account. Sign with that address, or link it first."
+	case r.refused || !slices.Contains(Controllers(a), r.To.String()): // Any type will do: Bitcoin Core signs only with P2PKH.
+		return DestinationRefused, "The coin must go to a Bitcoin address that is a wallet of this account. Sign with that address, or link it first."
 	case amount.Less(fixed.New(MinPlacementSats)):
 		return BelowMin, ""
 	case s.roomInShare().Less(amount):
@@ -118,13 +120,6 @@ func (s *State) mayTakeCustody(r Request) (code Code, why string) {
 	return OK, ""
 }
 
-// isSingleKeySegwit reports whether a Bitcoin address is P2WPKH or P2TR.
-func isSingleKeySegwit(to address.CAIP10) bool {
-	network, _ := address.BitcoinNetwork(to.Reference)
-	script, _ := address.ScriptOf(network, to.Address)
-	return len(script) == batches.KeyHashScript || len(script) == batches.TaprootScript && script[0] != 0 // P2WSH has version 0.
-}
-
 // WhyNoCustody explains to the user why a Take custody request is rejected with a code. It returns "" if the code has
 // the same meaning as for a borrow.
 func (s *State) WhyNoCustody(r Request, code Code) string {
@@ -133,9 +128,6 @@ func (s *State) WhyNoCustody(r Request, code Code) string {
 	}
 	if own, why := s.synced(r.account).mayTakeCustody(r); own == code {
 		return why
-	}
-	if code == SameAsset {
-		return "The account's own BTC supply would pay for the coin. Withdraw that supply first."
 	}
 	return ""
 }
@@ -198,6 +190,18 @@ func (s *State) CustodyRoom() fixed.Int {
 		return fixed.Int{}
 	}
 	return room
+}
+
+// PlacedDebt returns the debt of some custodians at ledger time, or that of all if none is named.
+func (s *State) PlacedDebt(ids ...AccountID) (sum fixed.Int) {
+	if len(ids) == 0 {
+		ids = s.Placements.keys()
+	}
+	v := s.synced("")
+	for _, id := range ids {
+		sum = addCapped(sum, must(fixed.MulDivCeil(s.Accounts.at(id).Position(placedPool).Debt, v.DebtIndex(id, placedPool), fixed.Ray)))
+	}
+	return sum
 }
 
 // owesPlacement reports whether an account's debt is large enough for a placement.

@@ -147,7 +147,7 @@ func (x *execution) reviewPlacements() {
 	lendingOf(s).Sync()
 	pool, tip := s.Pools.at(placedPool), s.Tips.at(Bitcoin).Height
 	needed := lending.DebtAt(pool, s.RecallBps()).Less(pool.Borrowed())
-	halted := s.stopped(placedPool) || s.quenching() // Custodians are told to send nothing then.
+	halted := s.ReturnsHalted()
 	for _, id := range s.Placements.keys() {
 		p := s.Placements.at(id)
 		due := p.Phase == PlacementDue
@@ -165,6 +165,12 @@ func (x *execution) reviewPlacements() {
 			x.putPlacement(id, p)
 		}
 	}
+}
+
+// ReturnsHalted reports whether custodians should send nothing, because the pool's keys or its chain may be unsafe.
+// Their deadlines start again when that ends.
+func (s *State) ReturnsHalted() bool {
+	return s.Pools.has(placedPool) && s.stopped(placedPool) || s.quenching()
 }
 
 // RecallBps returns the utilization of the Bitcoin pool above which all coins are recalled.

@@ -59,6 +59,7 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 		ID: a.ID, Controllers: list(ledger.Controllers(a)), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a, seen...), Results: []client.Result{},
 		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Escrow: v.escrowOf(a.ID, seen), Offers: v.offers(a.ID),
+		Placement: v.placement(a.ID),
 	}
 	for _, at := range v.addresses(a.ID) {
 		switch { // Earlier clients reject an account with an address that they cannot derive.

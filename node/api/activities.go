@@ -353,6 +353,10 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		}
 	case ledger.EventTreasuryPaid, ledger.EventFloatRefilled, ledger.EventTokensBought:
 		x.ID, x.Kind = e.Event.Name+":"+height, e.Event.Name
+	case ledger.EventCustodianFee:
+		if x.ID, x.Kind = e.Event.Name+":"+height, e.Event.Name; e.Event.Note != "0" {
+			x.Detail = "the treasury could not pay a further " + v.coins(x.Pool, fixed.MustParse(e.Event.Note)) + ", which has lapsed"
+		}
 	case ledger.EventCoveredBySupply, ledger.EventCoveredByDebt, "outflow-state":
 		if e.Loss == "" {
 			return x, false

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -324,10 +325,10 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		}
 		*pool = id
 	}
-	c.Pool = b.Pool
-	if err := v.renderEscrow(c, &b); err != nil {
+	if err := cmp.Or(v.renderCustody(c.Action, &b), v.renderEscrow(c, &b)); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
+	c.Pool = b.Pool
 	if !b.Expires.IsZero() {
 		c.Expires = b.Expires.Unix()
 	}
@@ -521,7 +522,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 			seized, _ := after.Escrows.Get(hex.EncodeToString(c.Borrower[:]))
 			out.Collection = collectionOf(seized)
 		}
-		if c.Action == address.ActionBorrow {
+		if c.Action == address.ActionBorrow || c.Action == address.ActionTakeCustody {
 			out.RepaidFromSupply = unlessZero(minus(v.supplied(account, c.Pool), after.supplied(account, c.Pool)))
 		}
 	}
@@ -580,6 +581,7 @@ func (s *server) refusal(v view, q ledger.Request, x ledger.RefusalRecord, about
 	}
 	if about == "" {
 		v.explainEscrow(p, q, code)
+		v.explainCustody(p, q, code)
 	}
 	if p.Pool = c.Pool; code == ledger.SupplyCap {
 		p.Pool = c.CollateralPool

@@ -76,6 +76,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/accounts/{id}/proof":      classScan,
 	"GET /v1/accounts/{id}/summary":    classScan,
 	"GET /v1/bonds":                    classScan,
+	"GET /v1/custodians":               classScan,
 	"GET /v1/certificates/{index}":     classScan,
 	"GET /v1/escrows":                  classScan,
 	"GET /v1/liquidations":             classScan,

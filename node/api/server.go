@@ -106,6 +106,7 @@ func New(b Backend, cfg Config) http.Handler {
 	route(s, api, "get-float-offers", "/v1/float-offers", "List the tokens that are for sale to refill the floats", s.floatOfferList)
 	s.liquidations(api)
 	s.escrows(api)
+	route(s, api, "get-custodians", "/v1/custodians", "Get the terms for custodians, and list the coins that they hold", s.custodians)
 	s.bonds(api)
 	s.books(api)
 	s.logPages(api, cfg.LogArchive)

@@ -158,7 +158,7 @@ var actions = []string{
 	address.ActionUnlinkWallet, address.ActionAddPayoutAddress, address.ActionRemovePayoutAddress, address.ActionRequirePayoutList,
 	address.ActionLockBond, address.ActionReleaseBond, address.ActionObject, address.ActionRedeem, address.ActionCancel,
 	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer, address.ActionRefillFloat,
-	address.ActionReturnToken, address.ActionOpenEscrow,
+	address.ActionReturnToken, address.ActionOpenEscrow, address.ActionTakeCustody,
 }
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}

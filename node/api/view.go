@@ -96,7 +96,8 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 		MaxLTV: small(h.MaxLTV), LiquidationLTV: small(h.LiquidationLTV), Positions: []client.Position{},
 		AfterCuts: v.afterCuts(a.ID),
 	}
-	if _, escrowed := v.Escrows.Get(a.ID); escrowed {
+	_, custodian := v.Placements.Get(a.ID)
+	if _, escrowed := v.Escrows.Get(a.ID); escrowed || custodian {
 		out.Borrowable = "0"
 	}
 	if h.Code != ledger.OK {
@@ -159,6 +160,9 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 	if e, _ := v.Escrows.Get(id); e.Contract.Terms.Asset == at.Pool && v.EscrowRate(e) != 0 {
 		var c fixed.Calc
 		p.BorrowAPY = c.MulDivFloor(fixed.Ray, fixed.New(v.EscrowRate(e)), fixed.Bps).String()
+	}
+	if placed, _ := v.Placements.Get(id); placed.Phase == ledger.PlacementKept && at.Pool == client.CustodyPool {
+		p.BorrowAPY = "0"
 	}
 	if s, ok := v.Suspense.Get(id + "/" + at.Pool); ok && !s.Amount.IsZero() {
 		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool), Pledged: v.Pledged(id, at.Pool)}

@@ -95,6 +95,8 @@ func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
 	switch old.Action {
 	case address.ActionOpenEscrow:
 		out.Detail = cmp.Or(escrowAdvice[old.Code], out.Detail)
+	case address.ActionTakeCustody:
+		out.Detail = cmp.Or(custodyAdvice[old.Code], out.Detail)
 	case address.ActionRefillFloat:
 		out.Detail = refillAdvice(old.Code)
 	case address.ActionReturnToken:
@@ -124,7 +126,7 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 	if w.Action == address.ActionRefillFloat {
 		return refillAdvice(code)
 	}
-	if words := cmp.Or(acceptedOffer(code, w), acceptedEscrow(code, w)); words != "" {
+	if words := cmp.Or(acceptedOffer(code, w), acceptedEscrow(code, w), acceptedCustody(code, w)); words != "" {
 		return words
 	}
 	amount := func(units string) string { return plainAmount(units, w.Decimals, w.Symbol) }

@@ -25,7 +25,7 @@ type Treasury struct {
 	GasCosts       string `json:"gasCosts" doc:"The total of the network fees that the treasury has paid or has set aside for a float, in base units."`
 	Losses         string `json:"losses" doc:"The total of bad debt, lost coins and waived interest, in base units."`
 	InsuranceShare string `json:"insuranceShare" doc:"The total that has moved to the insurance account, in base units."`
-	PaidByVotes    string `json:"paidByVotes" doc:"The total that treasury votes have paid to accounts, in base units."`
+	PaidByVotes    string `json:"paidByVotes" doc:"The total that treasury votes have paid to accounts, including the fees of custodians, in base units."`
 	HeldForFloat   string `json:"heldForFloat" doc:"The part of gasCosts that is not sold yet, in base units."`
 	Reserve        string `json:"firstLossReserve" doc:"The amount that a payment must leave in the treasury, in base units."`
 	Payable        string `json:"payable" doc:"The most that a treasury vote can pay unless blocked is set, in base units."`

@@ -62,7 +62,7 @@ type Position struct {
 	MaxWithdraw      string  `json:"maxWithdraw" doc:"The largest amount that Withdraw would accept now, in base units."`
 	FullRepay        string  `json:"fullRepay,omitempty" doc:"The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply, or can be claimed if the account is an escrow loan."`
 	SupplyAPY        string  `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
-	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound."`
+	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound. It is 0 for a custodian's kept coin."`
 	Suspense         *Claims `json:"suspense,omitempty"`
 
 	Unfinal string `json:"unfinal,omitempty" doc:"The part of supplied that a reorganization can still take back, in base units. From protocol version 6 on, it pays for no liquidation, and a payout that depends on it waits."`
@@ -126,6 +126,7 @@ type Account struct {
 	PayoutList  *PayoutList `json:"payoutList,omitempty" doc:"The account's list of allowed payout addresses. If it is absent, payouts can go to any address."`
 	Loan        *Loan       `json:"loan,omitempty" doc:"The terms and progress of the account's simple loan."`
 	Escrow      *Escrow     `json:"escrow,omitempty" doc:"Present if the account is an escrow loan. Such an account cannot borrow again and has no supply address: its collateral goes to the escrow's address."`
+	Placement   *Placement  `json:"placement,omitempty" doc:"Present while the account holds a coin as a custodian. It cannot borrow until it has returned that coin."`
 	Offers      []Offer     `json:"offers,omitempty" doc:"The account's open offers to repay with collateral, oldest first."`
 	Health      Health      `json:"health"`
 	Addresses   []Address   `json:"addresses,omitempty" doc:"The account's deposit addresses. Absent until the cluster has generated its keys."`
@@ -318,7 +319,7 @@ type Activities struct {
 // Activity is one operation of an account, with its status.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return,escrow,escrow-coin,escrow-coin-gone,escrow-seized,escrow-undone,escrow-seizes,escrow-collected,escrow-refunded,payout-loss" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool."`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return,escrow,escrow-coin,escrow-coin-gone,escrow-seized,escrow-undone,escrow-seizes,escrow-collected,escrow-refunded,payout-loss,custodian-fee" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool."`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
 	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
 	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`
