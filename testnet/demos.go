@@ -21,6 +21,7 @@ type (
 	Reconciled = demo.Reconciled // of the networks demo
 	Holding    = demo.Holding    // one asset in the ledger and on its chain
 	Escrowed   = demo.Escrowed   // of the escrow demo
+	Reimbursed = demo.Reimbursed // of the custodians demo
 	Recovered  = demo.Recovered  // of the recovery demo
 )
 
@@ -47,6 +48,11 @@ func (n *Network) DemoNetworks(ctx context.Context, say io.Writer) (Reconciled, 
 // DemoEscrow shows four endings of an escrow loan. It needs Options.Escrow, and leaves no node running.
 func (n *Network) DemoEscrow(ctx context.Context, say io.Writer) (Escrowed, error) {
 	return runDemo(ctx, n, demo.Escrow, say)
+}
+
+// DemoCustodians has two strangers hold a coin of the pool each. One defaults, and the other returns it.
+func (n *Network) DemoCustodians(ctx context.Context, say io.Writer) (Reimbursed, error) {
+	return runDemo(ctx, n, demo.Custodians, say)
 }
 
 // DemoRecovery deletes every node's data directory while payouts are in flight, and recovers the cluster.

@@ -29,7 +29,7 @@ var groups = []struct {
 	commands             func() []*cobra.Command
 	notes                string
 }{
-	{"lending", "More commands for borrowers and lenders", "Accounts, escrow loans, receipts, claims and offers", lending.Commands, ""},
+	{"lending", "More commands for borrowers and lenders", "Accounts, escrow loans, custodians, receipts and offers", lending.Commands, ""},
 	{"monitoring", "Queries and monitoring", "Warnings, the web app, events, proofs and a cluster's status", queries.Commands, ""},
 	{"liquidation", "Liquidation", "Liquidating loans, by hand or with a bot", liquidation.Commands, ""},
 	{"operation", "Node operation", "Running a node, voting and bonds", operation.Commands, ""},

@@ -28,6 +28,7 @@ func TestNetworks(t *testing.T) {
 		{"theft", theft},
 		{"escrow", escrowDemo},
 		{"escrow-faults", escrowsUnderFaults},
+		{"custodians", custodiansDemo},
 		{"floats", feesRefillTheFloat},
 		{"base", networksDemo("base")},
 		{"arbitrum", networksDemo("arbitrum")},

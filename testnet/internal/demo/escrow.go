@@ -366,7 +366,7 @@ func (d *endings) checkAllGone(ctx context.Context) error {
 	return nil
 }
 
-func (d *endings) mineTo(ctx context.Context, height uint64) error {
+func (d *demo) mineTo(ctx context.Context, height uint64) error {
 	now, err := d.Network.Bitcoin.RPC().Height(ctx)
 	for err == nil && uint64(now) < height {
 		now, err = d.Network.Bitcoin.Mine(ctx, int(min(height-uint64(now), mineAtOnce)))

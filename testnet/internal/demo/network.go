@@ -1,4 +1,4 @@
-// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey], [Networks], [Escrow] and
+// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey], [Networks], [Escrow], [Custodians] and
 // [Recovery]. Each drives a running [Network], checks its steps on the chain nodes, prints them as they pass, and returns
 // a result that prints a summary.
 package demo
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
@@ -68,4 +69,25 @@ func (n *Network) nodeDir(i int) string { return filepath.Join(n.Dir, host.NodeN
 func (n *Network) finalBlocks() int {
 	c, _ := n.Genesis.Listing().Chain(ledger.Bitcoin)
 	return int(c.Final)
+}
+
+// pass has a quorum of the members vote for a proposal.
+func (n *Network) pass(ctx context.Context, p client.Proposal) error {
+	said, err := client.NewControl(n.nodeDir(0)).Propose(ctx, p)
+	if err != nil {
+		return err
+	}
+	for i := 1; i < n.Genesis.Epoch.Q(); i++ {
+		err := host.Poll(ctx, func() (bool, error) {
+			st, err := n.Nodes[i].Client.Status(ctx)
+			return err == nil && st.Applied >= said.LogIndex, nil
+		})
+		if err != nil {
+			return err
+		}
+		if _, err := client.NewControl(n.nodeDir(i)).Vote(ctx, said.Hash, true); err != nil {
+			return err
+		}
+	}
+	return nil
 }

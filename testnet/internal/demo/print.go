@@ -72,6 +72,7 @@ Try next:
   go run ./cmd/coffer testnet --demo=rekey       See all funds move to new keys after a leak.
   go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
   go run ./cmd/coffer testnet --demo=escrow      See loans against bitcoin that thieves cannot take.
+  go run ./cmd/coffer testnet --demo=custodians  See strangers hold the pool's bitcoin.
   go run ./cmd/coffer testnet --demo=recovery    See the cluster recover from the loss of all disks.
   docs/use/tutorial.md                           Make your first loan on the command line.
 `)

@@ -171,24 +171,11 @@ func (d *rotation) unspentCoins(ctx context.Context) (fixed.Int, error) {
 }
 
 func (d *rotation) vote(ctx context.Context, s *Step) error {
-	said, err := client.NewControl(d.nodeDir(0)).Propose(ctx, client.Proposal{Kind: "rekey", Text: "the disks of several nodes were copied", Seats: &client.Seats{}})
-	if err != nil {
+	if err := d.pass(ctx, client.Proposal{Kind: "rekey", Text: "the disks of several nodes were copied", Seats: &client.Seats{}}); err != nil {
 		return err
 	}
-	for i := 1; i < d.Genesis.Epoch.Q(); i++ {
-		err := host.Poll(ctx, func() (bool, error) {
-			st, err := d.Nodes[i].Client.Status(ctx)
-			return err == nil && st.Applied >= said.LogIndex, nil
-		})
-		if err != nil {
-			return err
-		}
-		if _, err := client.NewControl(d.nodeDir(i)).Vote(ctx, said.Hash, true); err != nil {
-			return err
-		}
-	}
 	d.voted = time.Now()
-	err = d.rotated(ctx, func(r *client.Rotation) bool { return r.Proven })
+	err := d.rotated(ctx, func(r *client.Rotation) bool { return r.Proven })
 	s.what = fmt.Sprintf("The operators vote for new keys, and all members generate them together in %.0f s.", time.Since(d.voted).Seconds())
 	return err
 }

@@ -3,6 +3,7 @@
 package lending
 
 import (
+	"github.com/coffer-network/coffer/cmd/coffer/internal/custody"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/escrowloan"
 	"github.com/spf13/cobra"
 )
@@ -13,5 +14,6 @@ func Commands() []*cobra.Command {
 		newLoanCmd(), newTopUpCmd(), newRepayCmd(), newSupplyCmd(), newBorrowCmd(), newWithdrawCmd(), newBalanceCmd(), newWalletCmd(),
 		newAccountCmd(), newDepositAddressCmd(), newClaimCmd(), newReturnTokenCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(),
 		newCancelOfferCmd(), newOpenLoanCmd(), escrowloan.Command(), newReceiptCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
+		custody.Command(),
 	}
 }

@@ -170,6 +170,7 @@ func (g *group) currentWarnings(id string, reports []report) (warnings []Message
 		s := snapshot{
 			height: node.Height, market: r.market,
 			accounts: map[string]*client.Health{id: &r.account.Health}, escrows: map[string]*client.Escrow{id: r.account.Escrow},
+			coins: map[string]*client.Placement{id: r.account.Placement},
 		}
 		warnings = append(warnings, fresh.polled(r.node, s, now)...)
 		if first { // The group's tracker must not repeat these warnings.

@@ -236,7 +236,7 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 	if err != nil {
 		return s, err
 	}
-	s = snapshot{height: pools.AsOf, market: market{}, accounts: map[string]*client.Health{}, escrows: map[string]*client.Escrow{}}
+	s = snapshot{height: pools.AsOf, market: market{}, accounts: map[string]*client.Health{}, escrows: map[string]*client.Escrow{}, coins: map[string]*client.Placement{}}
 	for _, p := range pools.Pools {
 		s.market[p.ID] = p
 	}
@@ -251,7 +251,7 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 		case err != nil:
 			return s, err
 		default:
-			s.accounts[id], s.escrows[id] = &a.Health, a.Escrow
+			s.accounts[id], s.escrows[id], s.coins[id] = &a.Health, a.Escrow, a.Placement
 		}
 	}
 	s.complete = true

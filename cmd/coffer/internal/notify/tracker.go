@@ -54,9 +54,10 @@ type reading struct {
 type snapshot struct {
 	height   uint64
 	market   market
-	accounts map[string]*client.Health // nil for an account that the node does not know
-	escrows  map[string]*client.Escrow // of the accounts that are escrow loans
-	complete bool                      // Every request was answered.
+	accounts map[string]*client.Health    // nil for an account that the node does not know
+	escrows  map[string]*client.Escrow    // of the accounts that are escrow loans
+	coins    map[string]*client.Placement // of the accounts that are custodians
+	complete bool                         // Every request was answered.
 }
 
 // tracker decides which messages the nodes' reports call for. It does no I/O, and time is an
@@ -116,6 +117,9 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 			out = append(out, t.polledEscrow(node, id, e, &r, now)...)
 			price := s.market[client.EscrowPool].Price // The positions do not include the escrow's bitcoin.
 			stale = stale || r.healthFactor != nil && (price == nil || price.Stale)
+		}
+		if p := s.coins[id]; p != nil {
+			out = append(out, t.polledPlacement(node, id, p, &r, now)...)
 		}
 		if delete(n.stale, id); stale {
 			n.stale[id] = true

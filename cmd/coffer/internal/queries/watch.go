@@ -171,6 +171,10 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			name, kind, note, outflow = outflow+" queued:", view.PayoutKinds.Of(kind), "", "" // The note repeats the kind.
 		case "outflow-state":
 			name, kind, note, outflow = outflow+" "+view.PayoutStates.Of(note)+":", view.PayoutKinds.Of(kind), "", ""
+		case ledger.EventCustodianFee:
+			if note = ""; e.Note != "0" {
+				note = "(the treasury could not pay all of it)"
+			}
 		case ledger.EventEscrowDue:
 			if note = "within " + note + " blocks: repay before then"; e.Note == "0" {
 				note = "now: it can be liquidated even if it is healthy"

@@ -56,8 +56,9 @@ funds, and guardians pay the depositors from the operators' bonds. With --demo=r
 moves all funds to new keys while a loan is running. With --demo=networks, it lends USDC on a
 rollup, credits a deposit that was sent over the other network, and returns a stray token. With
 --demo=escrow, escrow loans are repaid, liquidated, attacked with all key shares, and recovered
-without the cluster. With --demo=recovery, the data directories of all nodes are deleted while
-payouts are in flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
+without the cluster. With --demo=custodians, two strangers hold a coin of the pool each, and one
+steals it. With --demo=recovery, the data directories of all nodes are deleted while payouts are in
+flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --escrow
@@ -92,15 +93,11 @@ payouts are in flight, and the cluster recovers from backups and journals. No de
 					return err
 				}
 			}
-			if demo == demoEscrow {
-				if o.Escrow = true; o.Chains == nil {
-					o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
-				}
+			if o.Chains == nil && (demo == demoEscrow || demo == demoNetworks || demo == demoCustodians) {
+				o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
 			}
+			o.Escrow = o.Escrow || demo == demoEscrow
 			if demo == demoNetworks {
-				if o.Chains == nil {
-					o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
-				}
 				if rollups := testnet.RollupNames(); !slices.ContainsFunc(o.Chains, func(c string) bool { return slices.Contains(rollups, c) }) {
 					o.Chains = append(o.Chains, rollups[0])
 				}
@@ -110,7 +107,7 @@ payouts are in flight, and the cluster recovers from backups and journals. No de
 			if demo == demoLending {
 				o.Progress.Say("The demo takes about two minutes on two cores.")
 			}
-			if demo == demoEscrow {
+			if demo == demoEscrow || demo == demoCustodians {
 				o.Progress.Say("The demo takes about three minutes on two cores.")
 			}
 			o.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -155,6 +152,13 @@ payouts are in flight, and the cluster recovers from backups and journals. No de
 				} else {
 					r.Print(out)
 				}
+			case demoCustodians:
+				var r testnet.Reimbursed
+				if r, err = n.DemoCustodians(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
 			case demoRecovery:
 				var r testnet.Recovered
 				if r, err = n.DemoRecovery(cmd.Context(), say); asJSON {
@@ -187,7 +191,7 @@ payouts are in flight, and the cluster recovers from backups and journals. No de
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
 	f.StringVar(&o.Notifier, "notifier", "", "URL of a hosted notifier for the web app to offer")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, and --demo=recovery the loss of all disks")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, --demo=custodians a custodian's theft, and --demo=recovery the loss of all disks")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
@@ -198,24 +202,25 @@ payouts are in flight, and the cluster recovers from backups and journals. No de
 type demoFlag string
 
 const (
-	demoLending   demoFlag = "lending"
-	demoInsurance demoFlag = "insurance"
-	demoRekey     demoFlag = "rekey"
-	demoNetworks  demoFlag = "networks"
-	demoEscrow    demoFlag = "escrow"
-	demoRecovery  demoFlag = "recovery"
+	demoLending    demoFlag = "lending"
+	demoInsurance  demoFlag = "insurance"
+	demoRekey      demoFlag = "rekey"
+	demoNetworks   demoFlag = "networks"
+	demoEscrow     demoFlag = "escrow"
+	demoCustodians demoFlag = "custodians"
+	demoRecovery   demoFlag = "recovery"
 )
 
 func (d *demoFlag) String() string { return cmp.Or(string(*d), "false") }
 func (d *demoFlag) Type() string   { return "bool" }
 func (d *demoFlag) Set(text string) error {
 	*d = demoFlag(strings.ToLower(typed.Clean(text)))
-	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks || *d == demoEscrow || *d == demoRecovery {
+	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks || *d == demoEscrow || *d == demoCustodians || *d == demoRecovery {
 		return nil
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("expected --demo, --demo=insurance, --demo=rekey, --demo=networks, --demo=escrow or --demo=recovery")
+		return errors.New("expected --demo, --demo=insurance, --demo=rekey, --demo=networks, --demo=escrow, --demo=custodians or --demo=recovery")
 	}
 	if *d = ""; on {
 		*d = demoLending

@@ -59,6 +59,9 @@ func Balances(p *cli.Printer, a *client.Account, pools []client.Pool, r Reader) 
 		if !cli.IsZero(x.Supplied) && a.IsUnsignedLoan() && !r.HasSigner && automaticReturn(a, x.Pool) == "" {
 			strandedRows(p, a.Loan, r.Command("withdraw max "+cli.Name(x.Pool)+" --to ADDRESS"))
 		}
+		if a.Placement != nil && x.Pool == client.CustodyPool {
+			p.Remark("This debt is a custodian's coin, which is " + placementPhases.Of(a.Placement.Phase) + ". Run " + r.Command("custodian status") + " for the next step.")
+		}
 		SuspendedRows(p, a, x, r)
 	}
 	p.Gap()
