@@ -21,7 +21,8 @@ type Setting struct {
 func Settings(g ledger.Genesis) (all []Setting) {
 	add := func(what, owner string, entry any, votable []string) {
 		for field, value := range reflect.ValueOf(entry).Fields() {
-			if define, ok := table[field.Name]; ok {
+			value = reflect.Indirect(value) // A nil pointer selects a default.
+			if define, ok := table[field.Name]; ok && value.IsValid() {
 				all = append(all, Setting{
 					Owner: what + owner, Name: field.Name, Value: fmt.Sprint(value.Interface()), Unit: define(owner, g.Listing()),
 					Permanent: !slices.ContainsFunc(votable, func(name string) bool { return sameName(field.Name, name) }),

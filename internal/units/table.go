@@ -65,6 +65,9 @@ var table = map[string]definition{
 	"EscrowQuorum": count, "EscrowDebtCap": always(dollars), "EscrowMaxLoan": always(dollars),
 	"EscrowLTV": ratio(101, 0), "EscrowLT": ratio(101, 0), "EscrowBonus": always(bonus),
 	"EscrowRateBps": ratio(101, 0), "EscrowFixedRateBps": ratio(100, 0),
+
+	// Custodians.
+	"CustodianShareBps": ratio(101, 0), "CustodianFeeBps": ratio(5, 0), "CustodianReturnSeconds": seconds(hour, 0),
 }
 
 // definition returns a parameter's unit for the chain, asset or pool that owns the parameter.

@@ -24,6 +24,9 @@ var listing = ledger.Listing{Assets: []ledger.AssetParam{
 }}
 
 func isNumber(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
 	return t == reflect.TypeFor[fixed.Int]() || reflect.Zero(t).CanUint() || reflect.Zero(t).CanInt()
 }
 
@@ -57,7 +60,7 @@ func TestEveryNumberHasAUnit(t *testing.T) {
 	limits := ledger.ChainParam{Name: "eth"}.FeeLimits()
 	limits.GasWindow = 1
 	for _, p := range append(append(new(ledger.Params).Settings(), new(ledger.PoolParam).Settings()...), limits.Settings()...) {
-		if hasUnit := Of(p.Name, "eth", listing).Kind != 0; hasUnit != isNumber(reflect.TypeOf(p.To).Elem()) {
+		if hasUnit := Of(p.Name, "eth", listing).Kind != 0; hasUnit != IsBare(p.Text()) {
 			t.Errorf("the parameter %s is a %T, and has a unit: %t", p.Name, p.To, hasUnit)
 		}
 	}

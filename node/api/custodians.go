@@ -133,3 +133,15 @@ func (v view) explainCustody(p *client.Problem, q ledger.Request, code ledger.Co
 		p.Detail = noLoanForCustodian
 	}
 }
+
+// custodianEffects explains what a new share means for the coins that custodians hold.
+func (v view) custodianEffects(changes []ledger.Change) (lines []string) {
+	for _, c := range changes {
+		if share, err := strconv.ParseUint(c.Value, 10, 16); err == nil && c.Name == "custodian_share_bps" {
+			after := v.View()
+			after.Params.CustodianShareBps = share
+			lines = append(lines, "custodians: all their coins are recalled while the utilization of the Bitcoin pool is above "+percent(after.RecallBps()))
+		}
+	}
+	return lines
+}

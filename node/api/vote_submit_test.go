@@ -89,7 +89,7 @@ func TestEveryNumericSettingHasAUnit(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	votes := check(w.client.Votes(w.ctx))(t)
 	for i, s := range votes.Settings {
-		if votes.SettingsShown[i] == s.Value && !slices.Contains([]string{"0", "true", "false"}, s.Value) && s.Name != "sweep_multiple" {
+		if votes.SettingsShown[i] == s.Value && !slices.Contains([]string{"0", "true", "false"}, s.Value) && s.Name != "sweep_multiple" && s.Name != "custodian_fee_pool" {
 			t.Errorf("%s %s is shown as %s", s.Pool, s.Name, s.Value)
 		}
 	}

@@ -256,7 +256,7 @@ func (v view) effects(p ledger.Proposal) []string {
 		}
 		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, v.unitOf(c).Show(old), v.unitOf(c).Show(c.Value)))
 	}
-	return append(out, v.escrowEffects(p.Changes)...)
+	return slices.Concat(out, v.escrowEffects(p.Changes), v.custodianEffects(p.Changes))
 }
 
 // actEffect is what a proposal about outflows or coins does, in a line.

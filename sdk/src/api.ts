@@ -401,6 +401,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/custodians": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the terms for custodians, and list the coins that they hold */
+        get: operations["get-custodians"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/escrows": {
         parameters: {
             query?: never;
@@ -1119,6 +1136,8 @@ export interface components {
             opened: string;
             /** @description The account's list of allowed payout addresses. If it is absent, payouts can go to any address. */
             payoutList?: components["schemas"]["PayoutList"];
+            /** @description Present while the account holds a coin as a custodian. It cannot borrow until it has returned that coin. */
+            placement?: components["schemas"]["Placement"];
             /** @description The results of the account's most recent requests. */
             results: components["schemas"]["Result"][];
         };
@@ -1173,7 +1192,7 @@ export interface components {
              * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool.
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return" | "escrow" | "escrow-coin" | "escrow-coin-gone" | "escrow-seized" | "escrow-undone" | "escrow-seizes" | "escrow-collected" | "escrow-refunded" | "payout-loss";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return" | "escrow" | "escrow-coin" | "escrow-coin-gone" | "escrow-seized" | "escrow-undone" | "escrow-seizes" | "escrow-collected" | "escrow-refunded" | "payout-loss" | "custodian-fee";
             /**
              * Format: int64
              * @description The liquidation's ID, which is its log index.
@@ -1989,6 +2008,52 @@ export interface components {
              * @description The ledger time.
              */
             time: string;
+        };
+        Custodians: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /**
+             * Format: int64
+             * @description The number of all custodians.
+             */
+            count: number;
+            /** @description The largest coin that a custodian with enough collateral can take now, in base units, or 0. */
+            custodyRoom: string;
+            /**
+             * Format: int64
+             * @description The yearly fee for a coin that is taken now, in basis points of its value.
+             */
+            feeBps: number;
+            /** @description The stablecoin pool whose treasury pays the fee. */
+            feePool: string;
+            /** @description The smallest coin that a custodian can take, in base units. */
+            minimum: string;
+            /** @description The cursor of the next page. Absent on the last one. */
+            next?: string;
+            /** @description The debt of all custodians, in base units. The pool counts it as borrowed. */
+            owed: string;
+            /** @description One page of the custodians, ordered by account ID. */
+            placements: components["schemas"]["Placement"][];
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /**
+             * Format: int64
+             * @description The utilization above which all coins are recalled, in basis points.
+             */
+            recallBps: number;
+            /**
+             * Format: int64
+             * @description The time to return a coin that is taken now, from its recall.
+             */
+            returnSeconds: number;
+            /**
+             * Format: int64
+             * @description The highest utilization of the pool after a placement, in basis points. With 0, nobody can take a coin.
+             */
+            shareBps: number;
         };
         Custody: {
             /** @description The balance at the cluster's addresses, in base units. */
@@ -3385,7 +3450,7 @@ export interface components {
              * @description The request's action, as it appears on the first line of the signed message.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow" | "Take custody";
             /**
              * @description The request's result: OK or a rejection code.
              * @enum {string}
@@ -4286,6 +4351,60 @@ export interface components {
              */
             yes: number;
         };
+        Placement: {
+            /** @description The account ID: 32 hex digits. */
+            account: string;
+            /** @description The custodian's Bitcoin address. */
+            address: string;
+            /** @description The value of the coin, in base units. Absent until the payout is final. */
+            amount?: string;
+            /** @description The value of the custodian's collateral, in USD with 8 decimals. */
+            collateralValue: string;
+            /**
+             * Format: date-time
+             * @description The time by which the return must be attested. Absent until the coin is recalled.
+             */
+            deadline?: string;
+            /** @description The state and the custodian's next step, in complete sentences. */
+            detail: string;
+            /**
+             * Format: int64
+             * @description The yearly fee while the coin is KEPT, in basis points of the debt's value.
+             */
+            feeBps: number;
+            /** @description The health factor, as a WAD (18 decimals). It is 0 after a default, and absent while a price is missing. */
+            healthFactor?: string;
+            /** @description The health factor, rounded down for display. */
+            healthFactorShown?: string;
+            /**
+             * Format: int64
+             * @description The payout that sent the coin. It identifies the placement.
+             */
+            outflow: number;
+            /** @description The coin, as transaction ID and output number. Absent until the payout is final. */
+            outpoint?: string;
+            /** @description The custodian's debt, in base units. */
+            owed: string;
+            /**
+             * @description SENDING until the payout is final, KEPT while the coin earns the fee, DUE once it is recalled, and DEFAULTED after the deadline.
+             * @enum {string}
+             */
+            phase: "SENDING" | "KEPT" | "DUE" | "DEFAULTED";
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /**
+             * @description Why the coin was recalled.
+             * @enum {string}
+             */
+            reason?: "spent" | "utilization" | "term" | "settlement" | "unbacked";
+            /** @description True while Bitcoin payouts are halted or the pool is paused. The custodian should send nothing then, and the deadline starts again afterward. */
+            returnsHalted?: boolean;
+            /**
+             * Format: int64
+             * @description The Bitcoin block at which a KEPT coin is recalled at the latest.
+             */
+            termHeight?: number;
+        };
         Pool: {
             /** @description Always true. The fields paused, frozen and borrowEnabled say what the pool accepts. */
             active: boolean;
@@ -4593,7 +4712,7 @@ export interface components {
             pools: components["schemas"]["Pool"][];
         };
         Position: {
-            /** @description The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound. */
+            /** @description The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound. It is 0 for a custodian's kept coin. */
             borrowApy: string;
             /** @description The part of supplied that counts as collateral, in base units. Only finalized deposits count. */
             collateral: string;
@@ -4943,7 +5062,7 @@ export interface components {
              * @example Borrow
              * @enum {string}
              */
-            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
+            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow" | "Take custody";
             /** @description The amount in base units, or max. */
             amount?: string;
             /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
@@ -5092,7 +5211,7 @@ export interface components {
              * @description The request's action. Absent if this node has only the stored result.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow" | "Take custody";
             /** @description The requested amount in base units, or max. */
             amount?: string;
             /**
@@ -6069,7 +6188,7 @@ export interface components {
             interestIncome: string;
             /** @description The total of bad debt, lost coins and waived interest, in base units. */
             losses: string;
-            /** @description The total that treasury votes have paid to accounts, in base units. */
+            /** @description The total that treasury votes have paid to accounts, including the fees of custodians, in base units. */
             paidByVotes: string;
             /** @description The most that a treasury vote can pay unless blocked is set, in base units. */
             payable: string;
@@ -8023,6 +8142,92 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Cluster"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-custodians": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+                /** @description The value of next from the previous page. */
+                cursor?: string;
+                /** @description The maximum number of items per page. */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Custodians"];
                 };
             };
             /** @description Bad Request */

@@ -72,7 +72,7 @@ const coins = new Map<string, readonly string[]>([
   ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
   ...words('ceiling ceilingAtDue totalDue').map(f => [f, []] as [string, string[]]),
   ['fee', ['feePool', 'pool', 'asset', 'id']],
-  ...words('liquidity forLiquidations unfinal').map(f => [f, ['pool']] as [string, string[]]),
+  ...words('liquidity forLiquidations unfinal custodyRoom').map(f => [f, ['pool']] as [string, string[]]),
   ['loss', ['asset']],
   ['recentInflow', ['asset']],
   ['minNet', ['pool']],

@@ -77,6 +77,8 @@ export interface Fields {
     pool: string
     maxFee: string
   }
+  /** Takes a coin of the Bitcoin pool into a wallet of the account, as a custodian. The amounts are in BTC. From protocol version 6 on. */
+  'Take custody': { amount: string; to: string; maxFee: string }
   Cancel: object
 }
 
@@ -152,6 +154,7 @@ export const lines: Record<Action, readonly Line[]> = {
     ['Fee pool', 'pool', 'pool'],
     maxFee,
   ],
+  'Take custody': [['Amount', 'amount', 'amount', 'btc'], to, ['Max fee', 'maxFee', 'amount', 'btc']],
   Cancel: [],
 }
 

@@ -81,7 +81,7 @@ export const isTracked = (a: Attempt): boolean => a.account !== '' && a.action !
  * liquidation, a repayment or the removal of a stolen key must not wait.
  */
 export const isPayment = (a: Attempt): boolean =>
-  Boolean(a.key) || opensLoan(a.action) || ['Borrow', 'Withdraw', 'Return token'].includes(a.action)
+  Boolean(a.key) || opensLoan(a.action) || ['Borrow', 'Withdraw', 'Return token', 'Take custody'].includes(a.action)
 
 /** Whether two messages are attempts at the same payment. */
 export const repeats = (a: Attempt, b: Attempt): boolean =>

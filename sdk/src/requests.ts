@@ -195,10 +195,13 @@ function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
   }
 }
 
+/** The pool of a request's `amount` and `to`. */
+const paidBy = (asked: Record<string, unknown>): unknown => (asked.action === 'Take custody' ? 'btc' : asked.pool)
+
 /** The fields of a request that can name a recipient, each with the pool that pays it. */
 const payees = (asked: Record<string, unknown>): [string, unknown][] =>
   Object.entries({
-    to: asked.pool,
+    to: paidBy(asked),
     refundTo: asked.action === 'Open escrow' ? 'btc' : asked.collateralPool,
     overpaymentTo: asked.pool,
     autoWithdrawTo: asked.collateralPool,
@@ -223,7 +226,8 @@ export async function completed(
 ): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
   const action = asked.action as Action
-  const hasAmount = ['Borrow', 'Withdraw'].includes(action) || opensLoan(action)
+  const hasAmount = ['Borrow', 'Withdraw', 'Take custody'].includes(action) || opensLoan(action)
+  if (action === 'Take custody') out.pool = paidBy(asked)
   let onTop = feeOnTop === true
   const chainOf = (pool: unknown): string | undefined => (typeof pool === 'string' ? poolOf(c, pool).chain : undefined)
   for (const field of ['newWallet', 'wallet']) if (typeof asked[field] === 'string') out[field] = signerOn(c.signers, asked[field])
@@ -238,7 +242,7 @@ export async function completed(
   if (onTop && (!hasAmount || asked.amount === 'max'))
     throw new CofferError('MALFORMED', 'the fee can be added only to a fixed amount that you borrow or withdraw')
   if (action === 'Return token') return completedReturn(c, out as Loose<Fields['Return token']>, owner, signal)
-  const pool = String(action === 'Liquidate' ? asked.collateralPool : asked.pool)
+  const pool = String(action === 'Liquidate' ? asked.collateralPool : paidBy(asked))
   const to = (action === 'Liquidate' ? out.autoWithdrawTo : out.to) as string | undefined
   if (asked.amount === 'max' && ['Borrow', 'Withdraw', 'Repay from supply'].includes(action)) {
     const known = await found(read(c, '/v1/accounts/{id}', { id: owner }, signal))

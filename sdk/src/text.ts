@@ -31,8 +31,8 @@ export interface Tail {
   expires: Date
 }
 
-/** A parsed request. */
-export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
+/** A parsed request. Take custody has a `pool` like every other payout, although its message names none. */
+export type Command = { [A in Action]: { action: A } & Fields[A] & (A extends 'Take custody' ? { pool: 'btc' } : unknown) & Tail }[Action]
 
 const asks = ' asks you to authorise this request\n\nAction: '
 
@@ -88,7 +88,7 @@ export function parse(g: Grammar, text: string): Command {
   const [action = '', ...rest] = text.slice(g.brand.length + asks.length).split('\n')
   if (!Object.hasOwn(lines, action)) refuse(`unknown action ${JSON.stringify(action.slice(0, 40))}`)
   const own = linesOf(action as Action, rest.includes('Auto-return: yes'))
-  const found: Record<string, unknown> = { action }
+  const found: Record<string, unknown> = { action, ...(action === 'Take custody' && { pool: 'btc' }) }
   const read = (i: number, key: string): string => {
     const line = rest[i] ?? ''
     if (!line.startsWith(`${key}: `)) refuse(`line ${i + 1} must be the field ${key}`)

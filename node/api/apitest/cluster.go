@@ -444,6 +444,9 @@ func (c *Cluster) settle(outcome func(ledger.Batch) ledger.Outcome) {
 		final := ledgerdriver.Final(b, ledger.FinalFact{
 			Outcome: outcome(b), TxID: fmt.Sprintf("%064x", 1_000_000+b.ID), Fee: fixed.New(1_000), Height: tip.Height, Block: "block",
 		})
+		if tx := b.Newest().Bitcoin; tx != nil && v.Placements.Len() > 0 { // The ledger finds a custodian's coin by the real ID.
+			final.TxID = tx.TxID()
+		}
 		c.Say(ledger.KindSpent, ledgerdriver.Spent(final))
 		c.finalize(b.Chain)
 		c.Say(ledger.KindFinal, final)

@@ -44,6 +44,7 @@ func TestWallets(t *testing.T) {
 		"account/bitcoin-cli":   func(u *user) { u.accountLoan(u.bitcoinCore(), btc, u.cast()) },
 		"account/cast":          func(u *user) { w := u.cast(); u.accountLoan(w, eth, w) },
 		"account/icp-cli":       (*user).icpRoundTrip,
+		"custodian/bitcoin-cli": (*user).bitcoinCoreCustodian,
 		"unsigned/electrum":     func(u *user) { u.unsignedLoan(u.electrum(), btc, u.cast(), usdt) },
 		"unsigned/cast":         func(u *user) { u.unsignedLoan(u.cast(), eth, u.bitcoinCore(), btc) },
 		"escrow/bitcoin-cli":    (*user).bitcoinCoreEscrow,

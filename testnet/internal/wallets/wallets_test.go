@@ -71,15 +71,24 @@ func (u *user) cast() wallet {
 }
 
 func (u *user) bitcoinCore() wallet {
+	w, _ := u.emptyBitcoinCore()
+	u.fund(btc, w.address, "1")
+	return w
+}
+
+func (u *user) emptyBitcoinCore() (wallet, testnet.BitcoinRPC) {
 	daemon := u.startBitcoind()
 	u.run("bitcoin-cli", "createwallet", "own")
 	own := u.run("bitcoin-cli", "getnewaddress", "", "legacy")
-	u.fund(btc, own, "1")
 	return wallet{own, u.documentedCommand("bitcoin-cli"), func(_ asset, to, coins string) string {
 		u.copyBlocks(daemon)
-		txid := u.run("bitcoin-cli", "sendtoaddress", to, coins)
-		return u.broadcast(decode[struct{ Hex string }](u, u.run("bitcoin-cli", "gettransaction", txid)).Hex)
-	}}
+		return u.relay(u.run("bitcoin-cli", "sendtoaddress", to, coins))
+	}}, daemon
+}
+
+// relay broadcasts a transaction of the user's Bitcoin Core, which has no peers.
+func (u *user) relay(txid string) string {
+	return u.broadcast(decode[struct{ Hex string }](u, u.run("bitcoin-cli", "gettransaction", txid)).Hex)
 }
 
 // startBitcoind starts a node without peers, in the directory in which the user's bitcoin-cli looks for it.

@@ -118,6 +118,7 @@ const kinds: Record<string, string> = {
   'fill-offer': 'Offer filled',
   'suspense-applied': 'Suspended deposit applied to your loan',
   'treasury-paid': 'Payment from the treasury',
+  'custodian-fee': 'Custodian’s fee',
   'float-refilled': 'Payment for a float offer',
   'tokens-bought': 'Tokens bought from a float offer',
   'token-return': 'Token return',

@@ -2,6 +2,7 @@
 // Everything that one wallet or one account has, with what needs attention first.
 import { untrack } from 'svelte'
 import { live } from '../lib/cluster.svelte.ts'
+import { nextForCustodian } from '../lib/custodians.ts'
 import { bare, short, usd, when } from '../lib/format.ts'
 import { healthOf, inDanger } from '../lib/health.ts'
 import { isWallet, readPortfolio } from '../lib/mine.svelte.ts'
@@ -85,6 +86,9 @@ const loansFirst = $derived(open.some(h => inDanger(healthOf(h.account.health, d
             <h2>Loan against {own ? 'your' : 'this'} supply</h2>
             {#if !own}
               <p class="says"><b>Pay only if you know that this account is yours.</b></p>
+            {/if}
+            {#if account.placement}
+              <p class="says">{nextForCustodian(account.placement)}</p>
             {/if}
             <Health shown={healthOf(account.health, pools)} />
           </Manage>

@@ -5,6 +5,7 @@ import { amount, ticker, when } from '../lib/format.ts'
 import { reservesOf } from '../lib/reserves.ts'
 import type { Schemas } from '../lib/types.ts'
 import Coin from './Coin.svelte'
+import Custodians from './Custodians.svelte'
 import Fresh from './Fresh.svelte'
 import Vaults from './Vaults.svelte'
 
@@ -65,3 +66,4 @@ const all = pools()
   </Fresh>
   <Vaults />
 </section>
+<Custodians />

@@ -164,7 +164,7 @@ func TestHostedStalePriceConcernsOnlyItsLoans(t *testing.T) {
 		for end := s.now.Add(d); s.now.Before(end); s.now = s.now.Add(pollEvery) {
 			for _, node := range answering {
 				s.Nodes[node].streamed = s.now
-				s.polled(node, snapshot{s.Nodes[node].Height + 1, prices, accounts, nil, true}, s.now)
+				s.polled(node, snapshot{s.Nodes[node].Height + 1, prices, accounts, nil, nil, true}, s.now)
 			}
 			g.review(s.now)
 		}

@@ -145,7 +145,7 @@ func TestLoansWithDebtComeFirst(t *testing.T) {
 
 // report lets a node answer for its loans with the same health, and returns all messages.
 func (s *scene) report(node string, h *client.Health) []Message {
-	answer := snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: {}}, nil, true}
+	answer := snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: {}}, nil, nil, true}
 	for _, id := range s.Nodes[node].Loans {
 		answer.accounts[id] = h
 	}

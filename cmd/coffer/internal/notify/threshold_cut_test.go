@@ -20,7 +20,7 @@ func TestAThresholdCutIsReportedOnce(t *testing.T) {
 		t.Helper()
 		for i, reported := range []*client.HealthAfterCuts{cuts, cuts, nil} {
 			node, health := s.nodes[i], &client.Health{HealthFactor: new("2000000000000000000"), AfterCuts: reported}
-			answer := snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: health}, nil, true}
+			answer := snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: health}, nil, nil, true}
 			messages = append(messages, s.polled(node, answer, s.now)...)
 		}
 		s.review(s.now)
@@ -56,7 +56,7 @@ func TestOneNodeCannotHideTheStartOfACut(t *testing.T) {
 	poll := func(node string, next time.Time, factor string) []Message {
 		cuts := &client.HealthAfterCuts{Cuts: []client.ThresholdCut{{Pool: "btc", Target: 4500, NextStep: next, LastStep: last}}, HealthFactor: &factor}
 		health := &client.Health{HealthFactor: new("1600000000000000000"), AfterCuts: cuts}
-		return s.polled(node, snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: health}, nil, true}, s.now)
+		return s.polled(node, snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: health}, nil, nil, true}, s.now)
 	}
 	lie := poll(s.nodes[0], last, "990000000000000000")
 	if len(poll(s.nodes[1], first, "900000000000000000"))+len(poll(s.nodes[2], first, "900000000000000000")) == 0 {

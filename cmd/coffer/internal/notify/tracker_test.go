@@ -63,7 +63,7 @@ func (s *scene) run(d time.Duration, behavior [3]int, want ...string) {
 			default:
 				wad := fmt.Sprint(b, strings.Repeat("0", 16))
 				health := &client.Health{HealthFactor: &wad, Positions: []client.Position{{Pool: "btc", Supplied: "1", Owed: "0"}}}
-				answer = snapshot{answer.height + 1, pools(false), map[string]*client.Health{account: health}, nil, true}
+				answer = snapshot{answer.height + 1, pools(false), map[string]*client.Health{account: health}, nil, nil, true}
 			}
 			s.last[node], s.Nodes[node].streamed = answer, s.now
 			messages = append(messages, s.polled(node, answer, s.now)...)
@@ -208,7 +208,7 @@ func TestASettledRemainderIsDescribed(t *testing.T) {
 func TestAnUnknownAccountIsReportedOnce(t *testing.T) {
 	s := newScene(t)
 	for i, node := range s.nodes {
-		s.last[node] = snapshot{uint64(i), pools(false), map[string]*client.Health{account: nil}, nil, true}
+		s.last[node] = snapshot{uint64(i), pools(false), map[string]*client.Health{account: nil}, nil, nil, true}
 	}
 	s.run(2*time.Hour, [3]int{stale, stale, stale}, "account not found")
 }

@@ -56,6 +56,15 @@ From protocol version 5 on, the optional escrow_fixed_rate_bps is the yearly int
 loans, such as 9%. Its default of 0 stands for the pool's rate at its optimal utilization. Neither
 can exceed escrow_rate_bps, and an open loan keeps its rate.
 
+Custodians have these parameters of the cluster, which require protocol version 6. A coin keeps the
+fee and the time to return it that applied to its request.
+
+  custodian_share_bps       the highest utilization of the Bitcoin pool after a placement, at most
+                            30%; with the default of 0, there are no custodians
+  custodian_fee_bps         the yearly fee, at most 2% (default: 0.5%)
+  custodian_fee_pool        the stablecoin pool whose treasury pays it (default: usdt.eth)
+  custodian_return_seconds  the time to return a recalled coin, from 60s to 30d (default: 2d)
+
 The parameter repay_grace_sec is deprecated and has no effect. It is still accepted.
 
 The delay depends on the change. If a proposal has several changes, the longest delay applies to
@@ -63,9 +72,11 @@ all.
 
   a lower cap                                      none
   a lower cap_hour_floor or cap_day_floor          none
+  a lower custodian_share_bps                      none
   a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
   guardians, guardian_quorum                       7 days
   escrow_guardians, escrow_quorum                  7 days
+  a higher custodian_share_bps                     7 days
   a lower theft_cover_bps                          7 days (2 days before protocol version 4)
   anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=74% lt=79% --pool btc --dry-run --dir ./n1\n  coffer vote param cap_day='5 BTC' --pool btc --text 'limit the damage of a theft' --dir ./n1\n  coffer vote param max_rate='1000 gwei' --chain eth --text 'gas is expensive' --dir ./n1",
