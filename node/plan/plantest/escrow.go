@@ -71,27 +71,6 @@ func ActiveEscrowWith(t testing.TB, change func(*ledger.Genesis)) *Escrow {
 	return l
 }
 
-// sweep has a deposit of a token credited.
-func (l *Escrow) sweep(f ledger.InflowFact) {
-	l.T.Helper()
-	l.All(ledger.KindInflow, f)
-	l.Mine()
-	for range 2 { // The gas transfer and the sweep.
-		l.settlePayments()
-	}
-}
-
-func (l *Escrow) settlePayments() {
-	l.T.Helper()
-	l.Tick(1000)
-	for _, b := range l.Live() {
-		if b.Chain == ledger.Ethereum {
-			b.Attempts = b.Attempts[:1] // The payment wins, even if a falling price has led to a cancel.
-			l.Settle(b, ledger.OutcomePaid)
-		}
-	}
-}
-
 // Record returns the ledger's record of the escrow.
 func (l *Escrow) Record() ledger.Escrow {
 	e, _ := l.State.Escrows.Get(l.ID)

@@ -51,7 +51,9 @@ func (c *Cluster) Reseat(p ledger.Proposal) {
 			c.Say(i, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
 		}
 	}
-	c.Tick(2_000)
+	if c.Tick(2_000); c.State.Next == nil { // The change has waited for the first clock of a new member.
+		c.Tick(1_000)
+	}
 	c.prepareNext(c.AllNext)
 	if c.State.Opening == nil {
 		c.T.Fatal("the next epoch is not opened")
@@ -81,6 +83,27 @@ func (c *Cluster) ProveTests() {
 	for _, b := range c.Live() {
 		if b.Kind == ledger.BatchTest {
 			c.Say(0, ledger.KindTestSig, c.Test(b.ID))
+		}
+	}
+}
+
+// sweep has a deposit of a token credited.
+func (c *Cluster) sweep(f ledger.InflowFact) {
+	c.T.Helper()
+	c.All(ledger.KindInflow, f)
+	c.Mine()
+	for range 2 { // The gas transfer and the sweep.
+		c.settlePayments()
+	}
+}
+
+func (c *Cluster) settlePayments() {
+	c.T.Helper()
+	c.Tick(1000)
+	for _, b := range c.Live() {
+		if b.Chain == ledger.Ethereum {
+			b.Attempts = b.Attempts[:1] // The payment wins, even if a falling price has led to a cancel.
+			c.Settle(b, ledger.OutcomePaid)
 		}
 	}
 }
