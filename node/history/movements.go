@@ -113,7 +113,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventCoveredBySupply:
 		a.spread(i, negated(amount), Supplied)
-	case ledger.EventTreasuryPaid, ledger.EventTokensBought:
+	case ledger.EventTreasuryPaid, ledger.EventTokensBought, ledger.EventCustodianFee:
 		a.spread(i, amount, Supplied)
 	case "bond-released", "bond-deposit-forwarded", ledger.EventEscrowRefunded:
 		a.spread(i, amount, Suspense, Supplied)
@@ -166,6 +166,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		a.spread(i, amount, Supplied)
 	case ledger.EventEscrowOpened, ledger.EventEscrowCoin, ledger.EventEscrowCoinGone, ledger.EventEscrowGranted,
 		ledger.EventEscrowPermitted, ledger.EventEscrowCollected: // An escrow's coins are in no balance, and its loan has a payout.
+	case ledger.EventPlacement: // Its amount is the debt, which does not change.
 	default:
 		return false
 	}

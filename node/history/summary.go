@@ -27,12 +27,14 @@ const (
 	CauseLoss       Cause = "loss"
 	CauseOther      Cause = "other"
 	CauseWithdrawn  Cause = "withdrawn"
+
+	CauseCustodianFee Cause = "custodian-fee" // It is income, unlike CauseFees.
 )
 
 // Causes returns all causes, in the order in which they are shown.
 func Causes() []Cause {
 	return []Cause{
-		CauseUnknown, CauseDeposited, CauseBorrowed, CauseFees, CauseInterest, CauseRefunded, CauseRepaid, CauseSold,
+		CauseUnknown, CauseDeposited, CauseBorrowed, CauseFees, CauseInterest, CauseCustodianFee, CauseRefunded, CauseRepaid, CauseSold,
 		CauseLiquidated, CauseWrittenOff, CauseReinstated, CauseLoss, CauseOther, CauseWithdrawn,
 	}
 }
@@ -46,7 +48,7 @@ var causes = map[string]Cause{
 	ledger.EventWrittenOff: CauseWrittenOff, ledger.EventReinstated: CauseReinstated,
 	KindSocialisedLoss: CauseLoss, ledger.EventCoveredBySupply: CauseLoss, ledger.EventCoveredByDebt: CauseLoss,
 	"repaid-from-supply": CauseRepaid, ledger.EventSuspenseApplied: CauseRepaid, ledger.EventLossRecovered: CauseRepaid,
-	ledger.EventReturnRequested: CauseFees,
+	ledger.EventReturnRequested: CauseFees, ledger.EventCustodianFee: CauseCustodianFee,
 }
 
 // maxSummarySteps bounds the work for one summary. A loan has a few dozen steps.
