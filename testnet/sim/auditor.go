@@ -44,6 +44,8 @@ type auditor struct {
 	returns map[string]*returnAsk     // by recipient
 	signed  map[string]ledger.Attempt // by the ID of the signed transaction
 
+	placed map[string]*placedCoin // by outpoint
+
 	archived archived
 }
 
@@ -74,7 +76,7 @@ func newAuditor(s *sim) *auditor {
 		txs: map[string]map[string]*tx{}, deposits: map[string]map[string]ledger.Payment{}, ever: map[string]ledger.Payment{},
 		outflows: map[string][]uint64{}, credited: map[string]bool{}, left: map[string]fixed.Int{}, in: map[string]fixed.Int{}, out: map[string]fixed.Int{}, lost: map[string]fixed.Int{}, taken: map[string]fixed.Int{}, swept: map[string]fixed.Int{},
 		returns: map[string]*returnAsk{}, signed: map[string]ledger.Attempt{},
-		loans: map[ledger.AccountID]*loan{}, writtenOff: map[string]fixed.Int{},
+		loans: map[ledger.AccountID]*loan{}, writtenOff: map[string]fixed.Int{}, placed: map[string]*placedCoin{},
 		archived: archived{inflows: map[string]ledger.Inflow{}, outflows: map[uint64]ledger.Outflow{}},
 	}
 }
@@ -150,6 +152,7 @@ func (a *auditor) chains() error {
 	for _, c := range a.s.listing.Chains {
 		a.read(c.Name, a.s.chain(c.Name).Payments())
 	}
+	a.readPlacedCoins()
 	escrowed, err := a.escrowSpends()
 	if err != nil {
 		return err
@@ -762,7 +765,7 @@ func (a *auditor) atRest() error {
 			return fmt.Errorf("%s received %s, PAID %s", to, got, owed)
 		}
 	}
-	wrong := []error{a.vaults(), a.returnsEnded(), a.escrowsAtRest()}
+	wrong := []error{a.vaults(), a.returnsEnded(), a.escrowsAtRest(), a.placementsAtRest()}
 	for _, u := range a.s.utxos {
 		wrong = append(wrong, a.custody(u.name, u.name), a.coins(u))
 	}

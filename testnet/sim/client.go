@@ -35,13 +35,17 @@ type client struct {
 
 func (s *sim) foundClients() {
 	for i := range clientCount {
-		secret := s.secret("client", uint64(i))
-		c := &client{i: i, key: secp256k1.PrivKeyFromBytes(secret[:]), last: map[string]string{}}
-		c.signer = s.payee(c, []string{"btc", "usdt.eth"}[i%2])
-		c.id = address.AccountID(s.genesis.ClusterName(), c.signer)
-		c.account = hex.EncodeToString(c.id[:])
-		s.clients = append(s.clients, c)
+		s.clients = append(s.clients, s.newClient(i))
 	}
+}
+
+func (s *sim) newClient(i int) *client {
+	secret := s.secret("client", uint64(i))
+	c := &client{i: i, key: secp256k1.PrivKeyFromBytes(secret[:]), last: map[string]string{}}
+	c.signer = s.payee(c, []string{"btc", "usdt.eth"}[i%2])
+	c.id = address.AccountID(s.genesis.ClusterName(), c.signer)
+	c.account = hex.EncodeToString(c.id[:])
+	return c
 }
 
 // payee is a fresh address of the client's for a pool's asset. Fresh, so that

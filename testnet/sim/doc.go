@@ -17,6 +17,9 @@
 // In a run with escrow loans, clients also borrow against coins at addresses of their own, and release them with
 // permits. Three guardians co-sign collections, and fall silent at times. These transactions pass Bitcoin's script engine.
 //
+// In a run with custodians, they take coins and return them, spend them or vanish, and their addresses receive gifts.
+// A large depositor liquidates the defaults, and causes a recall by withdrawing.
+//
 // Runs are deterministic. The same seed produces the same log, so a seed and a step number identify
 // a failure. After every log entry and every block, an auditor compares the chains and the ledger
 // with its own records. The run also fails if one replica differs from the others by a single byte.

@@ -129,6 +129,10 @@ func (s *sim) found() {
 	if s.cfg.Escrows {
 		s.offerEscrows()
 	}
+	if s.cfg.Custodians {
+		s.genesis.Params.CustodianShareBps, s.genesis.Params.CustodianReturnSeconds = custodianShareBps, new(uint64(returnSeconds))
+		s.genesis.Params.OutageGraceSeconds = returnSeconds // The default would postpone reimbursements beyond the run.
+	}
 	twoChains := s.genesis
 	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
 		s.listNumbered(eth)
@@ -173,6 +177,9 @@ func (s *sim) found() {
 	s.log.leader, s.log.since = s.rng.IntN(n), map[uint64]uint64{}
 	s.auditor = newAuditor(s)
 	s.foundClients()
+	if s.cfg.Custodians {
+		s.foundCustodians()
+	}
 }
 
 // listNumbered adds Solana and the Internet Computer, with pools like another one.

@@ -43,7 +43,7 @@ func (a *auditor) observe(raw []byte) *observed {
 	return &observed{Command: r.Command, account: id, before: a.s.reference.View()}
 }
 
-// lending audits the liquidations, bonds, simple loans and escrow loans in the result of a command.
+// lending audits the liquidations, bonds, simple loans, escrow loans and placements in the result of a command.
 func (a *auditor) lending(o *observed, r ledger.Result) (err error) {
 	if o != nil && r.Code == ledger.OK {
 		switch o.Action {
@@ -64,7 +64,7 @@ func (a *auditor) lending(o *observed, r ledger.Result) (err error) {
 		}
 	}
 	for _, e := range r.Events {
-		err = errors.Join(err, a.loanEvent(e), a.escrowEvent(e))
+		err = errors.Join(err, a.loanEvent(e), a.escrowEvent(e), a.custodianEvent(e))
 	}
 	return err
 }
@@ -112,14 +112,18 @@ type seizure struct {
 	withdrawn           fixed.Int // by the liquidator, in the same command
 	fromSuspended       fixed.Int // the part of repaid that the liquidator had suspended, and not supplied
 
-	supplied map[string]fixed.Int // by pool: the borrower's held funds that became supply before the seizure
+	supplied  map[string]fixed.Int // by pool: the borrower's held funds that became supply before the seizure
+	recovered map[string]fixed.Int // by pool: the borrower's supply that then paid for an earlier write-off
 }
 
 func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
-	supplied := map[string]fixed.Int{}
+	supplied, recovered := map[string]fixed.Int{}, map[string]fixed.Int{}
 	for _, e := range events {
 		if e.Name == "suspense-applied" && e.Note == "supply" {
 			supplied[e.Asset] = add(supplied[e.Asset], fixed.MustParse(e.Amount))
+		}
+		if e.Name == ledger.EventLossRecovered && e.Note != ledger.RecoveredSuspense {
+			recovered[e.Asset] = add(recovered[e.Asset], fixed.MustParse(e.Amount))
 		}
 		if e.Name != ledger.EventLiquidated {
 			continue
@@ -128,7 +132,7 @@ func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
 		if err != nil {
 			return z, err
 		}
-		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee, supplied: supplied}
+		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee, supplied: supplied, recovered: recovered}
 		z.fromSuspended = record.FromSuspended
 		if o, ok := a.outflowRecord(e.Outflow); ok {
 			z.withdrawn = o.Gross
@@ -137,15 +141,15 @@ func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
 	return z, nil
 }
 
-// liquidated checks that the borrower's health factor was below 1, that the liquidator repaid no
-// more than requested and received no more than the bonus allows, and that both were booked so.
+// liquidated checks that the borrower's health factor was below 1 or their placement in default, that the liquidator
+// repaid no more than requested and received no more than the bonus allows, and that both were booked so.
 func (a *auditor) liquidated(o *observed, events []ledger.Event) error {
 	borrower := hex.EncodeToString(o.Borrower[:])
 	z, err := a.seizureIn(events)
 	if err != nil {
 		return err
 	}
-	if !unhealthy(o.before, borrower) {
+	if c := a.custodian(borrower); !unhealthy(o.before, borrower) && (c == nil || c.phase != ledger.PlacementDefaulted) {
 		return fmt.Errorf("%s was liquidated while healthy", borrower)
 	}
 	if !o.Amount.Max && fixed.MustParse(o.Amount.Units).Less(z.repaid) {
@@ -212,6 +216,7 @@ func (a *auditor) borrowerBooked(o *observed, borrower ledger.AccountID, z seizu
 		if pool == o.CollateralPool {
 			want.Supplied = must(fixed.Sub(want.Supplied, z.seized.Min(want.Supplied)))
 		}
+		want.Supplied = must(fixed.Sub(want.Supplied, z.recovered[pool].Min(want.Supplied)))
 		if pool == o.Pool {
 			want.Owed = must(fixed.Sub(want.Owed, z.repaid.Min(want.Owed)))
 		}

@@ -77,6 +77,9 @@ type memory struct {
 	pending uint64                        // attestation number under way
 	until   int                           // step until which it is waited for
 
+	keptAt      string   // the block of the last lookup of the custodians' coins
+	kept, spent []string // the coins of that lookup, and those that it did not find
+
 	fences   map[string]*node.Fence // by chain
 	work     map[workKey]*work
 	pausedAt map[plan.AttemptKey]int // step until which an attempt that failed here rests
@@ -225,6 +228,9 @@ func (m *member) observe() {
 		}
 		m.seen[c.Name], m.cursors[c.Name] = o, next
 		m.weigh(c.Name, view)
+		if c.Name == ledger.Bitcoin && o.Behind == 0 {
+			m.lookUpKeptCoins(o)
+		}
 	}
 }
 
@@ -262,7 +268,7 @@ func (m *member) attest() {
 	w := plan.World{
 		Self: m.id, Clock: m.clock(), Prices: m.prices, Seen: m.seen, Ready: m.disk.ready, Tests: m.tests(), GaveUp: m.gaveUp,
 		FeeEveryMillis: 20_000, Said: m.disk.said, Wiped: m.disk.wiped, CaughtUp: m.s.log.size()-int(m.state.Height) < 8, Vouched: true,
-		Balances: m.weighed, Blames: m.proven, EscrowSigned: m.escrowSignatures(),
+		Balances: m.weighed, Blames: m.proven, EscrowSigned: m.escrowSignatures(), SpentCoins: m.spent,
 	}
 	if o := m.state.Opening; o != nil {
 		w.Flip = m.certificateOf(o.Height)
@@ -281,7 +287,7 @@ func (m *member) attest() {
 		}
 	}
 	if m.liar && m.seated() && m.state.Epoch().Number > 0 {
-		said = m.lie(said)
+		said = append(m.lie(said), m.falseSpends()...)
 	}
 	said = slices.Concat(said, m.decide(), m.relay())
 	for _, st := range plan.Bundle(m.state, said) {

@@ -33,7 +33,8 @@ type Config struct {
 	// Only the runs that have one return unlisted tokens, so the others keep their logs.
 	Rollup string
 
-	Escrows bool // the genesis offers escrow loans, and clients take them
+	Escrows    bool // the genesis offers escrow loans, and clients take them
+	Custodians bool // the genesis has a share for custodians, and they take coins
 
 	litecoin bool     // adds Litecoin although Chains is 2
 	votes    float64  // how often members vote, percent of steps; 0: now and then
@@ -108,6 +109,7 @@ type Report struct {
 	Lending
 	Networks
 	Escrows
+	Custodians
 	Listed int // chains and assets that votes listed
 	Codes  map[ledger.Code]int
 	Head   ledger.Hash
@@ -144,6 +146,7 @@ type Totals struct {
 func (t *Totals) Add(r Report) {
 	t.Runs++
 	t.add(r.Escrows)
+	t.sum(r.Custodians)
 	if t.Codes == nil {
 		t.Codes = map[ledger.Code]int{}
 	}
@@ -229,6 +232,9 @@ type sim struct {
 	clients   []*client
 	auditor   *auditor
 	weighed   map[string]uint64 // by asset: when the newest balance that counted was asked for
+
+	custodians []*custodian
+	depositor  *custodian // supplies their bitcoin, and never has a placement
 }
 
 // Run is one run. The error says what went wrong, with seed and step.
@@ -310,6 +316,7 @@ func (s *sim) turn() {
 	s.runKeygens()
 	s.runSessions()
 	s.runEscrows()
+	s.runCustodians()
 	if !s.rest {
 		s.runClients()
 		if s.cfg.lending {

@@ -20,6 +20,7 @@ type world struct {
 	variants  map[inputKey]int // signatures made of one input
 	funded    bool
 	solFunded bool
+	hastened  bool                // Bitcoin has had its burst of blocks for the custodians' fee
 	floor     map[string]uint64   // chain → height that no reorganisation goes below
 	coins     []ledger.OutflowAct // on a UTXO chain at a vault, sent by strangers and operators
 }
@@ -82,9 +83,14 @@ func (w *world) turn(s *sim) {
 		moved = c.turn() || moved
 	}
 	if moved {
-		if err := s.auditor.chains(); err != nil {
-			s.fail("auditor at bitcoin %d, ethereum %d: %w", s.btc.Height(), s.eth.Height(), err)
-		}
+		s.auditChains()
+	}
+}
+
+// auditChains must be called after every new block.
+func (s *sim) auditChains() {
+	if err := s.auditor.chains(); err != nil {
+		s.fail("auditor at bitcoin %d, ethereum %d: %w", s.btc.Height(), s.eth.Height(), err)
 	}
 }
 
