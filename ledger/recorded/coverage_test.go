@@ -194,6 +194,8 @@ var versions = map[uint64]known{
 	// Version 6 is open. Add what it introduces here; its logs are recorded when it is released.
 	6: {
 		codes:    []ledger.Code{ledger.NotFinal},
+		actions:  []string{address.ActionTakeCustody},
+		kinds:    []ledger.Kind{ledger.KindPlacementSpent},
 		upgrades: []uint64{1, 2, 3, 4, 5},
 	},
 }
