@@ -24,14 +24,15 @@ func (x *execution) payCustodians() {
 	pool, tip, paid := s.CustodianTerms().FeePool, s.Tips.at(Bitcoin).Height, 0
 	for _, id := range s.Placements.keys() {
 		p := s.Placements.at(id)
-		if p.Phase != PlacementKept || tip < p.PaidTo+PlacementFeeBlocks {
+		until := min(tip, p.Kept+PlacementTermBlocks)
+		if p.Phase != PlacementKept || until < p.PaidTo+PlacementFeeBlocks {
 			continue
 		}
 		if paid++; paid > maxFeesPaid || lendingOf(s).Fresh(Account{}, s.Params.LiquidationAge, placedPool, pool) != OK ||
 			errors.Is(s.TreasuryBlocked(pool), errLoansUnpriced) {
 			return
 		}
-		blocks := (tip - p.PaidTo) / PlacementFeeBlocks * PlacementFeeBlocks
+		blocks := (until - p.PaidTo) / PlacementFeeBlocks * PlacementFeeBlocks
 		p.PaidTo += blocks
 		s.Placements.put(id, p)
 		x.payCustodian(id, pool, s.custodianFee(id, pool, p.FeeBps, blocks))

@@ -23,8 +23,8 @@ func (x *execution) tick() {
 		x.containedTask("pledges", func(x *execution) { x.lending().ReleaseRescued() })
 	}
 	if beat && s.Placements.len() > 0 { // The accrual then finds a default at once.
+		x.containedTask("custodian fees", (*execution).payCustodians) // The last period ends together with the term.
 		x.containedTask("placements", (*execution).reviewPlacements)
-		x.containedTask("custodian fees", (*execution).payCustodians)
 	}
 	if beat {
 		x.task("accrue", func(x *execution) {
