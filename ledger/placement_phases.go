@@ -92,7 +92,8 @@ func (x *execution) followPlacement(id AccountID, p Placement) {
 // keepCoin ends the interest of a placement whose payout is final.
 func (x *execution) keepCoin(id AccountID, p Placement, payout Outflow) {
 	s := x.s
-	if p.Outpoint, p.Sats = s.outputOf(payout); p.Outpoint == "" { // A vote has recorded the payout without its transaction.
+	// A vote may have recorded the payout without its transaction, or have debited the account meanwhile.
+	if p.Outpoint, p.Sats = s.outputOf(payout); p.Outpoint == "" || s.owesBeyond(id, payout) {
 		x.makeDue(id, p, RecallUnbacked)
 		return
 	}
@@ -104,6 +105,12 @@ func (x *execution) keepCoin(id AccountID, p Placement, payout Outflow) {
 	p.Kept = s.Tips.at(Bitcoin).Height
 	p.PaidTo = p.Kept
 	x.putPlacement(id, p)
+}
+
+// owesBeyond reports whether an account's variable debt exceeds a borrow with its interest by more than a small rest.
+func (s *State) owesBeyond(id AccountID, borrow Outflow) bool {
+	lent := must(fixed.MulDivCeil(borrow.Minted, s.Pools.at(placedPool).BorrowIndex, fixed.Ray)).Max(borrow.Gross)
+	return !subFloored(lendingOf(s).Owed(id, placedPool), lent).Less(fixed.New(leastPlacedSats))
 }
 
 // outputOf returns the output of a paid Bitcoin payout, or "" if the ledger has not planned its transaction.
