@@ -100,7 +100,7 @@ func (s *State) forgetUnplanned(o Outflow) {
 	}
 }
 
-// BorrowLimit is MaxBorrow within the hourly outflow cap.
+// BorrowLimit is MaxBorrow within the hourly outflow cap. A custodian cannot borrow.
 func (s *State) BorrowLimit(id AccountID, pool string) RequestLimit {
 	if s.Placements.has(id) {
 		return RequestLimit{By: NotAllowed}
