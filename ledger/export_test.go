@@ -40,6 +40,7 @@ const (
 	MaxLoansLooked            = maxLoansLooked
 	MaxObjections             = maxObjections
 	MaxOpenByMember           = maxOpenByMember
+	MaxPlacements             = maxPlacements
 	MaxPruned                 = maxPruned
 	MaxSolvencyAt             = maxSolvencyAt
 	MaxUnconvertedChunk       = maxUnconvertedChunk
@@ -52,23 +53,24 @@ const (
 )
 
 var (
-	AddCapped   = addCapped
-	DryRun      = dryRun
-	FaultKey    = faultKey
-	HalfOf      = halfOf
-	IdleKey     = idleKey
-	IsIdle      = isIdle
-	LargeTables = largeTables
-	LedgerClock = ledgerClock
-	QueuedOf    = queuedOf
-	ReadFrame   = readFrame
-	ReportNote  = reportNote
-	SubFloored  = subFloored
-	TextRows    = textByNameRows
-	WriteFrame  = writeFrame
-	BallotRows  = ballotByNameRows
-	LoanRows    = loanByAccountRows
-	NumberRows  = numberByNameRows
+	AddCapped     = addCapped
+	DryRun        = dryRun
+	FaultKey      = faultKey
+	HalfOf        = halfOf
+	IdleKey       = idleKey
+	IsIdle        = isIdle
+	LargeTables   = largeTables
+	LedgerClock   = ledgerClock
+	QueuedOf      = queuedOf
+	ReadFrame     = readFrame
+	ReportNote    = reportNote
+	SubFloored    = subFloored
+	TextRows      = textByNameRows
+	WriteFrame    = writeFrame
+	BallotRows    = ballotByNameRows
+	LoanRows      = loanByAccountRows
+	NumberRows    = numberByNameRows
+	PlacementRows = placementByAccountRows
 )
 
 func (s *State) AccountLinkedTo(wallet string) AccountID { return s.linkedTo(wallet) }

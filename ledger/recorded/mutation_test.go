@@ -35,6 +35,7 @@ var mustNotice = []string{
 	"internal/payouts/bitcoin_plan.go bitcoinPlan: s.Version >= 3 (2)", // Bitcoin inputs
 	"internal/payouts/bitcoin_plan.go bitcoinPlan: s.Version >= 3 (3)", // Bitcoin change
 	"internal/payouts/settle.go settle: s.Version >= 3 (2)",            // waived interest
+	"placement_phases.go placementSpent: s.Has(core.Custodians)",       // the attestation of a custodian's spent coin
 }
 
 // TestVersionChecksAreNoticed shows what TestSameResultsAsRelease catches. It lets one version check of
