@@ -80,7 +80,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 	for _, name := range []string{reachedPayoutBesideHalt, reachedMergedVote, "event proposal-" + DecidedCancelled, "event proposal-" + DecidedSuperseded} {
 		wanted[name] = name
 	}
-	for _, name := range slices.Concat(networkGoals, returnGoals, escrowGoals, liquidationGoals, unsignedGoals, guardianGoals, litecoinGoals) {
+	for _, name := range slices.Concat(networkGoals, returnGoals, escrowGoals, liquidationGoals, unsignedGoals, guardianGoals, litecoinGoals, custodianGoals) {
 		wanted[name] = name
 	}
 	return wanted

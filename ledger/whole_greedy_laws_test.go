@@ -55,7 +55,7 @@ const (
 var (
 	greedyGoals = []string{
 		reachedOwnLiquidation, reachedCalmLiquidation, reachedCalmCollection, reachedQueuedLoss, reachedUpgradedLoan, reachedUpgradedQueue,
-		reachedWithheldPayout, reachedOwnRemainder,
+		reachedWithheldPayout, reachedOwnRemainder, reachedSoldCoin, reachedInflatedShare, reachedCalmDefault,
 	}
 	rareGreedyGoals = []string{
 		reachedNettedLoss, reachedUncoveredPayout, reachedRefundAfterLoss, reachedUpgradedExcess,
@@ -206,7 +206,11 @@ func (g *greedyWorld) followCalmLoans(before *State, r Result) {
 	g.stakes.millis = g.s.Millis
 	for _, e := range r.Events {
 		if e.Name == EventLiquidated {
-			g.reach(reachedCalmLiquidation)
+			if At(&before.Placements, e.Account).Phase == PlacementDefaulted {
+				g.reach(reachedCalmDefault)
+			} else {
+				g.reach(reachedCalmLiquidation)
+			}
 		} else if e.Name == EventEscrowSeized && g.stakes.strained[e.Account] {
 			g.reach(reachedCalmCollection)
 		}

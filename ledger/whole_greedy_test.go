@@ -106,6 +106,9 @@ func (r wholeRun) playGreedy(reached wholeCoverage) ([]string, wholeFailure) {
 			version, upgradeAt = fairRules-1, 10+g.rng.IntN(wholeSteps/2)
 		}
 		moves, pace := g.drawMoves(), pickOne(g.wholeWorld, 2, 4, 8)
+		if r.frozenRules == 0 && r.seed%4 >= 2 {
+			moves = append(moves, greedyCustodianMoves...)
+		}
 		g.open(version)
 		for step := 1; step <= wholeSteps; step++ {
 			if g.rng = source(step); step == upgradeAt {

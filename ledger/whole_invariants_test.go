@@ -81,6 +81,7 @@ func (w *wholeWorld) checkInvariants() {
 	w.checkReturningAddresses()
 	w.checkEscrowCoins()
 	w.checkFixedDebts()
+	w.checkCustodianRates()
 	w.checkRestoredShares()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)

@@ -165,6 +165,9 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	if r.frozenRules == 0 && version < NewestRules {
 		operations = append(operations, (*wholeWorld).changeRules, (*wholeWorld).changeRules)
 	}
+	if r.hasCustodians() {
+		operations = append(operations, wholeCustodianTopic...)
+	}
 	w.start()
 	for step := 1; step <= wholeSteps; step++ {
 		if slices.Contains(r.skipped, step) {

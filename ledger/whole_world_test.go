@@ -55,12 +55,13 @@ type wholeWorld struct {
 	stolen   []string        // the coins that unplanned transactions have spent
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
 
-	network  wholeNetwork
-	returns  wholeReturns
-	escrows  wholeEscrows
-	market   wholeMarket
-	observer func(Event)  // It is optional.
-	greedy   *greedyWorld // nil unless the run has a greedy user
+	network    wholeNetwork
+	returns    wholeReturns
+	escrows    wholeEscrows
+	market     wholeMarket
+	custodians []*custodianLife
+	observer   func(Event)  // It is optional.
+	greedy     *greedyWorld // nil unless the run has a greedy user
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
@@ -257,14 +258,15 @@ func (w *wholeWorld) note(format string, args ...any) {
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
 	complete, checkEscrows, checkLenders := w.unarchived(), w.watchEscrows(), w.greedy.watchLenders()
-	halted, checkMarket := w.s.HaltedChains, w.watchMarket()
+	halted, checkMarket, checkCustodians := w.s.HaltedChains, w.watchMarket(), w.watchCustodians()
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)
 	}
 	w.checkResult(what, version, r)
-	w.followTokenReturns(r) // checkArchiving verifies the invariants, which depend on this.
+	w.followTokenReturns(r) // checkArchiving verifies the invariants, which depend on these two.
+	checkCustodians(r)
 	w.checkArchiving(complete, raw, r)
 	w.checkPlans(r)
 	w.checkCoinPlans(r)
