@@ -703,7 +703,11 @@ func TestSettingsNameEveryParameter(t *testing.T) {
 			if names[r.Name] {
 				t.Errorf("%s is named twice", r.Name)
 			}
-			names[r.Name], at[reflect.ValueOf(r.To).Pointer()] = true, true
+			to := reflect.ValueOf(r.To)
+			if to.Kind() == reflect.Struct { // A setting with a default holds the address of its field.
+				to = to.FieldByName("at")
+			}
+			names[r.Name], at[to.Pointer()] = true, true
 		}
 		for i := range v.NumField() {
 			name := v.Type().Field(i).Name

@@ -187,6 +187,8 @@ func (s *fixture) SuspendsSupply(core.AccountID) bool                 { return f
 func (s *fixture) QueuedLoans(_, _ string, _ uint64) fixed.Int        { return fixed.Int{} }
 func (s *fixture) LockingPayouts(string) []core.Outflow               { return nil }
 func (s *fixture) FixedRateOf(core.AccountID, string) FixedRate       { return FixedRate{} }
+func (s *fixture) Custodians() []core.AccountID                       { return nil }
+func (s *fixture) Defaulted(core.AccountID) bool                      { return false }
 func (s *fixture) Converted(core.AccountID) bool                      { return s.Version >= 3 }
 
 func must[T any](v T, err error) T { return storage.Must(v, err) }
