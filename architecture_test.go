@@ -138,7 +138,7 @@ var prohibitions = []prohibition{
 		why: "a real node must not depend on test tools",
 	},
 	{
-		from: "... -cmd/... -testnet/... -node/...", to: "node/... web sdk", example: "consensus imports node/p2p",
+		from: "... -cmd/... -testnet/... -node/... -internal/custodian", to: "node/... web sdk internal/custodian", example: "consensus imports node/p2p",
 		why: "package node connects the lower layers, which know it only through their own interfaces",
 	},
 	{
@@ -690,13 +690,15 @@ var (
 	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go", "node/internal/config/model.go"}
 )
 
-// bitcoinNames are the constants that stand for Bitcoin alone. Beside the registers, only the files about bonds and
-// escrows may name them, and those in bitcoinOnly.
+// bitcoinNames are the constants that stand for Bitcoin alone. Beside the registers, only the files about bonds,
+// escrows and custodians may name them, and those in bitcoinOnly.
 var (
 	bitcoinNames = []string{"Bitcoin", "ChainBTC", "NamespaceBitcoin", "BitcoinDust", "BtcAsset", `"btc"`, `"ltc"`}
 	bitcoinOnly  = map[string]string{
 		"ledger/certified_state.go":               "guardians pay claims from their bonds",
 		"ledger/settlement.go":                    "guardians pay claims from their bonds",
+		"ledger/containment.go":                   "only Bitcoin has custodians",
+		"node/internal/observing/observer.go":     "only Bitcoin has custodians",
 		"ledger/listing.go":                       "only Bitcoin can gain Taproot addresses later",
 		"ledger/internal/accounts/pack.go":        "the stored format abbreviates its name",
 		"ledger/internal/custody/watches.go":      "the stored format abbreviates its addresses",

@@ -178,10 +178,10 @@ func TestSummaryListsEveryPermanentSetting(t *testing.T) {
 	}
 	votable := map[any]bool{}
 	for _, s := range g.Params.Settings() {
-		votable[s.To] = true
+		votable[s.To], votable[strings.ReplaceAll(s.Name, "_", "")] = true, true // A setting with a default is known by its name.
 	}
 	for field, value := range reflect.ValueOf(&g.Params).Elem().Fields() {
-		if listed := strings.Contains(permanent, "\n "+field.Name+" "); listed == votable[value.Addr().Interface()] {
+		if listed := strings.Contains(permanent, "\n "+field.Name+" "); listed == (votable[value.Addr().Interface()] || votable[strings.ToLower(field.Name)]) {
 			t.Errorf("%s is listed as permanent: %t", field.Name, listed)
 		}
 	}

@@ -74,7 +74,7 @@ func (c escrowCLI) nonce() uint64 {
 }
 
 func TestEverySigningCommandAcceptsAnOutsideSigner(t *testing.T) {
-	signNoSingleRequest := []string{"coffer liquidator", "coffer escrow release", "coffer escrow exit"}
+	signNoSingleRequest := []string{"coffer liquidator", "coffer custodian run", "coffer escrow release", "coffer escrow exit"}
 	signing := 0
 	for _, c := range visibleCommands(newRootCmd()) {
 		has := func(name string) bool { f := c.Flags().Lookup(name); return f != nil && !f.Hidden }

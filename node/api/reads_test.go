@@ -73,7 +73,7 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 		"/v1/accounts/{id}/unlisted-tokens": account + "/unlisted-tokens", "/v1/accounts/{id}/token-balance": account + "/token-balance" + holding,
 		"/v1/accounts/{id}/token-return": account + "/token-return" + holding,
 		"/v1/treasury":                   "/v1/treasury", "/v1/float-offers": "/v1/float-offers",
-		"/v1/escrows": "/v1/escrows", "/v1/accounts/{id}/escrow": "/v1/accounts/" + escrowed.id + "/escrow",
+		"/v1/custodians": "/v1/custodians", "/v1/escrows": "/v1/escrows", "/v1/accounts/{id}/escrow": "/v1/accounts/" + escrowed.id + "/escrow",
 		"/v1/wallets/{wallet}": "/v1/wallets/" + w.wallet.SignerBTC().ID().String(),
 	}
 	_, _, doc := w.get("/openapi.json")

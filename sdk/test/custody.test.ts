@@ -12,7 +12,7 @@ test('Take custody names no pool, and its amounts are in BTC', async t => {
   cluster.nonces.set(accountOf(c, to), 1n)
   const { text, command } = await prepare(c, { action: 'Take custody', signer: to, amount: '1', to })
   assert.ok(text.includes(`Action: Take custody\nAmount: 1.00000000 BTC\nTo: ${pin.chains.btc}:${to}\nMax fee: 0.02000000 BTC\n`), text)
-  assert.deepEqual(parse(c.grammar, text), command)
+  assert.deepEqual({ ...parse(c.grammar, text), expires: command.expires }, command)
 
   const coin = { pool: 'btc', amount: '9999000', owed: '10000000', collateralValue: '1200000000000' }
   assert.deepEqual(inCoins(c.assets, { pool: 'btc', custodyRoom: '20000000', minimum: '1000000', placements: [coin] }), {

@@ -76,14 +76,14 @@ test('the reserves list each custodian’s coin, state and collateral, page by p
     ...(i > 0 && { outpoint: `${'ab'.repeat(32)}:${i}`, amount: '9999000' }),
     ...(i > 1 && { deadline: '2020-03-04T12:00:00Z' }),
   }))
-  const { page, done } = await visit('#/safety', { timezoneId: 'UTC', viewport: { width: 320, height: 700 } }, page =>
-    page.route(/\/v1\/custodians/, async route => {
+  const { page, done } = await visit('#/safety', { timezoneId: 'UTC', viewport: { width: 320, height: 700 } }, async page => {
+    await page.route(/\/v1\/custodians/, async route => {
       const response = await route.fetch()
       const later = new URL(route.request().url()).searchParams.get('cursor')
       const listed = later ? { placements: coins.slice(3) } : { placements: coins.slice(0, 3), next: coins[2]?.account }
       await route.fulfill({ response, json: { ...(await response.json()), count: 4, owed: '40000000', ...listed } })
-    }),
-  )
+    })
+  })
   await page.getByText(/^4 custodians must return 0.4\sBTC/).waitFor()
   await page.getByRole('row', { name: /^111111…1111 Being sent 0.1\sBTC \$12,000/ }).waitFor()
   await page.getByRole('row', { name: /^333333…3333 Recalled, due 4 Mar 2020, 12:00 0.09999\sBTC ababab…abab:2 / }).waitFor()

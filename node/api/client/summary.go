@@ -27,7 +27,7 @@ type SummaryBalance struct {
 
 // SummaryLine is the total change of a balance for one cause.
 type SummaryLine struct {
-	Kind   string `json:"kind" enum:"unknown,deposited,borrowed,fees,interest,refunded,repaid,sold,liquidated,written-off,reinstated,loss,other,withdrawn" doc:"The cause. unknown is what the node's history does not explain, interest includes rounding, reinstated is written-off debt that is owed again, and loss is a share of a pool's loss. borrowed and withdrawn include pending payouts and their fees."`
+	Kind   string `json:"kind" enum:"unknown,deposited,borrowed,fees,interest,refunded,repaid,sold,liquidated,written-off,reinstated,loss,other,withdrawn,custodian-fee" doc:"The cause. unknown is what the node's history does not explain, interest includes rounding, reinstated is written-off debt that is owed again, and loss is a share of a pool's loss. borrowed and withdrawn include pending payouts and their fees."`
 	Amount string `json:"amount" doc:"The change, in base units. It is negative if the balance fell."`
 }
 

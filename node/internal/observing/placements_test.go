@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
@@ -80,7 +81,7 @@ func (c *custody) follow(ctx context.Context, i int, dir string) *Observer {
 	proof.certified.Store(true)
 	m.ID, m.Consensus, m.Chains = plantest.IDOf(c.Keys[i]), proof, map[string]chains.Chain{ledger.Bitcoin: c.chain}
 	o := NewObserver(m, dir, noScales{})
-	go o.Follow(ctx, ledger.Bitcoin)
+	background.Go(c.T, func(context.Context) { o.Follow(ctx, ledger.Bitcoin) })
 	return o
 }
 

@@ -31,6 +31,7 @@ const labels: Record<string, [string, string?]> = {
   liquidated: ['Liquidated', 'Cleared by liquidation'],
   sold: ['Sold', 'Cleared by sales'],
   'written-off': ['Written off'],
+  'custodian-fee': ['Custodian’s fees'],
   reinstated: ['Owed again after a write-off'],
   loss: ['Share of a loss'],
   withdrawn: ['Returned or withdrawn'],

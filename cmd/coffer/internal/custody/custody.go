@@ -19,8 +19,8 @@ import (
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "custodian", Short: "Keep a coin of the Bitcoin pool in your own wallet, for a fee",
-		Long: `A custodian supplies collateral, takes one coin of the Bitcoin pool into their own wallet, and earns a
-fee while it stays unspent. The pool can recall the coin at any time. If it is not returned by the
+		Long: `A custodian supplies collateral, takes a coin of the Bitcoin pool into their own wallet, and earns
+a fee while it stays unspent. The pool can recall the coin at any time. If it is not returned by the
 deadline, depositors take its value from the collateral, with a penalty.`,
 		Example: "  coffer custodian list\n  coffer custodian take 0.1\n  coffer custodian status",
 		Args:    cli.Args(cobra.NoArgs),
@@ -184,7 +184,7 @@ func newStatusCmd() *cobra.Command {
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "status", Short: "Show your coin, its deadline, and how to return it",
 		Long: `Shows your coin and the payment that returns it. The repay address is verified against your pinned
-keys. You can pay it from any wallet, with any coins, and at any time. A surplus becomes your supply.`,
+keys. You can pay it from any wallet, with any coins, at any time. A surplus becomes your supply.`,
 		Example: "  coffer custodian status\n  coffer custodian status --signer bc1q… --json", Args: cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session.Session, _ []string) error { return showStatus(ctx, s, &w) })
 	w.Flags(cmd)

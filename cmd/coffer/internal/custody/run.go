@@ -26,8 +26,8 @@ import (
 const runHelp = `Takes a coin when the pool has room, and returns it when it is recalled. It holds no Bitcoin key and
 builds no transaction: --sign-command signs its requests, and --pay-command runs your own wallet.
 
-It takes the largest coin that leaves a health factor of 1.5, up to --max. For each coin, the account
-needs a BTC supply of 0.001 BTC, which pays the network fees of the payout and of the return.
+It takes the largest coin that leaves a health factor of 1.5, up to --max. For each coin, the
+account needs a BTC supply of 0.001 BTC, which pays the network fees of the payout and of the return.
 
 It returns the coin when it is due, or when the health factor is below 1.2. It verifies the repay
 address against your pinned keys, and sends nothing while Bitcoin payouts are halted.
@@ -62,8 +62,9 @@ func newRunCmd() *cobra.Command {
 	d := &daemon{}
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "run", Short: "Take a coin and return it automatically, through your own wallet", Long: runHelp,
-		Example: `  coffer custodian run --signer bc1q… --sign-command ./sign.sh --pay-command 'bitcoin-cli sendtoaddress'
-  coffer custodian run --signer bc1q… --sign-command ./sign.sh --pay-command ./pay.sh --max 0.5 --json`,
+		Example: `  export COFFER_SIGNER=bc1q… COFFER_SIGN_COMMAND=./sign.sh
+  coffer custodian run --pay-command 'bitcoin-cli sendtoaddress'
+  coffer custodian run --pay-command ./pay.sh --max 0.5 --json`,
 		Args: cli.Args(cobra.NoArgs),
 	}, true, func(_ context.Context, s *session.Session, _ []string) error {
 		d.Session = s

@@ -29,7 +29,7 @@ var endings = Labels{
 
 var causes = Labels{
 	"unknown": "not in this node's history", "refunded": "payout refunded", "written-off": "written off",
-	"reinstated": "owed again", "loss": "share of a pool's loss",
+	"custodian-fee": "custodian's fees", "reinstated": "owed again", "loss": "share of a pool's loss",
 }
 
 // SummaryOrNone returns the summary of an account that has borrowed from the pools, or nil. A position is still
