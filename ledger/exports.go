@@ -578,11 +578,8 @@ func (s *State) FullRepay(id, pool string, secondsAhead uint64) (fixed.Int, Code
 }
 
 // Market returns a pool's supply, debt, rates and price at ledger time.
-func (s *State) Market(pool string) (MarketView, Code) { return lendingOf(s).Market(pool) }
-func DisplayHF(hf *fixed.Int) string                   { return lending.DisplayHF(hf) }
-func (s *State) MaxRepayFromSupply(id, pool string) fixed.Int {
-	return lendingOf(s).MaxRepayFromSupply(id, pool)
-}
+func (s *State) Market(pool string) (MarketView, Code)      { return lendingOf(s).Market(pool) }
+func DisplayHF(hf *fixed.Int) string                        { return lending.DisplayHF(hf) }
 func (s *State) BondID(m MemberID, pool string) AccountID   { return lendingOf(s).BondID(m, pool) }
 func (s *State) CoverBps() uint64                           { return lendingOf(s).CoverBps() }
 func (s *State) AtRisk(after AccountID, limit int) []AtRisk { return lendingOf(s).AtRisk(after, limit) }

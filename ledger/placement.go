@@ -25,9 +25,11 @@ const (
 	// MinPlacementSats is the smallest coin that a custodian can take.
 	MinPlacementSats = 1_000_000
 
-	// A placement ends when its debt falls below leastPlacedSats, and the rest is an ordinary loan. A custodian who
-	// returns the whole coin therefore does not default over network fees or an hour's interest.
+	// A placement ends when its debt falls below leastPlacedSats or leastPlacedBps of its principal, and the rest is an
+	// ordinary loan. A custodian who returns the whole coin therefore does not default over network fees or interest,
+	// which reaches 1.7% in two days at the model's highest rate.
 	leastPlacedSats = 100_000
+	leastPlacedBps  = 500
 
 	// maxPlacements bounds the work of each accrual and price round, which examine every placement.
 	maxPlacements = 1_000
@@ -86,7 +88,7 @@ func (x *execution) takeCustody(r Request) Code {
 	if code := x.pay(r, OutflowBorrow); code != OK {
 		return code
 	}
-	if !s.owesPlacement(r.account) { // The account's own supply has paid for the coin, so this is a withdrawal.
+	if !s.owesPlacement(r.account, Placement{}) { // The account's own supply has paid for the coin, so this is a withdrawal.
 		return SameAsset
 	}
 	x.putPlacement(r.account, Placement{Phase: PlacementSending, To: r.To.Address, Outflow: outflow, FeeBps: t.FeeBps, ReturnSeconds: t.ReturnSeconds})
@@ -205,8 +207,12 @@ func (s *State) PlacedDebt(ids ...AccountID) (sum fixed.Int) {
 }
 
 // owesPlacement reports whether an account's debt is large enough for a placement.
-func (s *State) owesPlacement(id AccountID) bool {
-	return !lendingOf(s).Owed(id, placedPool).Less(fixed.New(leastPlacedSats))
+func (s *State) owesPlacement(id AccountID, p Placement) bool {
+	return !lendingOf(s).Owed(id, placedPool).Less(p.leastDebt())
+}
+
+func (p Placement) leastDebt() fixed.Int {
+	return must(fixed.MulDivFloor(p.Principal, fixed.New(leastPlacedBps), fixed.Bps)).Max(fixed.New(leastPlacedSats))
 }
 
 // Custodians implements lending.Host.
@@ -241,7 +247,7 @@ func (s *State) checkPlacement(id AccountID, p Placement) error {
 	case PlacementDue, PlacementDefaulted:
 		valid = p.Deadline != 0 && p.Reason != ""
 	}
-	if !valid || !s.Pools.has(placedPool) || !s.owesPlacement(id) {
+	if !valid || !s.Pools.has(placedPool) || !s.owesPlacement(id, p) {
 		return fmt.Errorf("account %s: invalid placement %+v", id, p)
 	}
 	return nil

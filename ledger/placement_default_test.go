@@ -124,7 +124,7 @@ func TestNobodyDefaultsDuringAnOutage(t *testing.T) {
 		"a halt that ends before it":     stop("", FlagHalt, 30),
 		"a pause":                        stop("btc", FlagPaused, 2*returnSeconds),
 		"members who cannot see Bitcoin": func(c custodyCluster) { c.Later(1_000_000); c.RefreshFees() },
-		"a cluster that catches up":      func(c custodyCluster) { c.Pass(600) },
+		"a cluster that catches up":      func(c custodyCluster) { c.Pass(3_600) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := base.fork(t)
@@ -136,6 +136,11 @@ func TestNobodyDefaultsDuringAnOutage(t *testing.T) {
 			c.inPhase(c.kim, PlacementDefaulted, RecallSpent)
 		})
 	}
+	t.Run("a short outage only stops the clock", func(t *testing.T) {
+		c := base.fork(t)
+		c.Pass(240)
+		c.within("the time that is left", (c.placement(c.kim).Deadline-c.State.Millis)/1000, 90, 135)
+	})
 }
 
 func TestEitherRepayAddressMeetsTheDeadline(t *testing.T) {
@@ -163,7 +168,7 @@ func TestEitherRepayAddressMeetsTheDeadline(t *testing.T) {
 	})
 	t.Run("too little at the retired address", func(t *testing.T) {
 		c := base.fork(t)
-		sendToRetired(c.Cluster, c.id(c.kim), "btc", PurposeRepay, Decimal(coinSats-100_000))
+		sendToRetired(c.Cluster, c.id(c.kim), "btc", PurposeRepay, Decimal(coinSats-500_000))
 		c.RunFor(120)
 		c.inPhase(c.kim, PlacementDefaulted, RecallSpent)
 	})

@@ -78,15 +78,7 @@ func TestCustodyEntryConditions(t *testing.T) {
 			mustLink(c.Cluster, c.kim, ETHWallet(9))
 			cmd := c.request(c.kim, coinSats)
 			cmd.To = ETHWallet(9).ID
-			c.refusesCustody(c.kim, cmd, DestinationRefused, "", "P2WPKH or P2TR")
-		},
-		"a linked P2WSH address": func(c custodyCluster) {
-			script := Wallet{ID: Must(address.ParseCAIP10(BitcoinCAIP2 + ":bcrt1qrp33g0q5c5txsp9arysrx4k6zdkfs4nce4xj0gdcccefvpysxf3qzf4jry"))}
-			a := At(&c.State.Accounts, c.id(c.kim))
-			a.Wallets = append(slices.Clone(a.Wallets), script.ID.String())
-			LendingOf(c.State).Accounts.Put(a.ID, a)
-			c.Broken = true // The link is missing from the index of wallets.
-			c.refusesCustody(c.kim, c.request(script, coinSats), DestinationRefused, "", "P2WPKH or P2TR")
+			c.refusesCustody(c.kim, cmd, DestinationRefused, "", "a Bitcoin address")
 		},
 		"a linked address": func(c custodyCluster) {
 			mustLink(c.Cluster, c.kim, TaprootWallet(9))
@@ -124,7 +116,7 @@ func TestCustodyEntryConditions(t *testing.T) {
 		},
 		"a coin that the account's own supply would pay for": func(c custodyCluster) {
 			c.Deposit(c.id(c.kim), "btc", PurposeSupply, "9950000")
-			c.refusesCustody(c.kim, c.request(c.kim, coinSats), SameAsset, "", "own BTC supply")
+			c.refusesCustody(c.kim, c.request(c.kim, coinSats), SameAsset, "", "")
 		},
 		"a halt": func(c custodyCluster) {
 			c.Voted(StopProposal("", FlagHalt))

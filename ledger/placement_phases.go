@@ -79,7 +79,7 @@ func (x *execution) followPlacement(id AccountID, p Placement) {
 	s := x.s
 	payout, sending := s.Outflows.at(p.Outflow), p.Phase == PlacementSending
 	switch {
-	case !s.owesPlacement(id) || sending && payout.State != Paid && !payout.Reserves():
+	case !s.owesPlacement(id, p) || sending && payout.State != Paid && !payout.Reserves():
 		x.chargeInterest(id, p)
 		x.putPlacement(id, Placement{Phase: PlacementEnded})
 	case sending && payout.State == Paid:
@@ -148,13 +148,23 @@ func (x *execution) chargeInterest(id AccountID, p Placement) {
 	}
 }
 
+// MaxRepayFromSupply is the most debt that the account's own supply of a pool can repay now.
+func (s *State) MaxRepayFromSupply(id, pool string) fixed.Int {
+	if p := s.Placements.at(id); p.Phase == PlacementKept && pool == placedPool { // The request recalls the coin first.
+		s = s.View()
+		lendingOf(s).ReleaseRate(id, pool)
+		s.Placements.delete(id)
+	}
+	return lendingOf(s).MaxRepayFromSupply(id, pool)
+}
+
 // reviewPlacements recalls coins and enforces deadlines. It runs at every accrual, also during a halt.
 func (x *execution) reviewPlacements() {
 	s := x.s
 	lendingOf(s).Sync()
 	pool, tip := s.Pools.at(placedPool), s.Tips.at(Bitcoin).Height
 	needed := lending.DebtAt(pool, s.RecallBps()).Less(pool.Borrowed())
-	halted := s.ReturnsHalted()
+	halted, outage := s.ReturnsHalted(), s.Catching || s.unobserved(Bitcoin)
 	for _, id := range s.Placements.keys() {
 		p := s.Placements.at(id)
 		due := p.Phase == PlacementDue
@@ -164,10 +174,14 @@ func (x *execution) reviewPlacements() {
 			x.recall(id, RecallUtilization)
 		case p.Phase == PlacementKept && p.Kept+PlacementTermBlocks <= tip:
 			x.recall(id, RecallTerm)
-		case due && halted, late && (s.Catching || s.unobserved(Bitcoin)):
+		case due && halted, late && outage:
 			p.Deadline = s.Millis + p.ReturnSeconds*1000
 			s.Placements.put(id, p)
-		case late && !s.returnAttested(id):
+		case due && outage: // The deadline only stands still, because one member can cause a short outage.
+			sinceAccrual := (s.Time()/lending.AccrualSeconds - s.LastTick) * lending.AccrualSeconds * 1000
+			p.Deadline = min(p.Deadline+sinceAccrual, s.Millis+p.ReturnSeconds*1000)
+			s.Placements.put(id, p)
+		case late && !s.returnAttested(id, p):
 			p.Phase = PlacementDefaulted
 			x.putPlacement(id, p)
 		}
@@ -187,12 +201,12 @@ func (s *State) RecallBps() uint64 {
 
 // returnAttested reports whether deposits that are attested but not credited would end a placement. Such a deposit is
 // at an address from before a key rotation, and waits for the cluster to move it.
-func (s *State) returnAttested(id AccountID) bool {
+func (s *State) returnAttested(id AccountID, p Placement) bool {
 	owed := lendingOf(s).Owed(id, placedPool)
 	for _, in := range s.incomingFor(id) {
 		if in.Asset == placedPool {
 			owed = subFloored(owed, in.Amount)
 		}
 	}
-	return owed.Less(fixed.New(leastPlacedSats))
+	return owed.Less(p.leastDebt())
 }

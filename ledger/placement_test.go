@@ -202,16 +202,25 @@ func TestSmallRestOfAPlacementIsAnOrdinaryLoan(t *testing.T) {
 		t.Run(string(phase), func(t *testing.T) {
 			c := base.fork(t)
 			reach(c, c.kim)
-			c.repay(c.kim, c.owed(c.kim)-100_000)
+			c.repay(c.kim, c.owed(c.kim)-coinSats/20)
 			c.inPhase(c.kim, phase, c.placement(c.kim).Reason)
 			c.repay(c.kim, 1_000)
 			c.inPhase(c.kim, PlacementEnded, "")
-			c.within("the rest", c.owed(c.kim), 99_000, 99_003)
+			c.within("the rest", c.owed(c.kim), 499_000, 499_003)
 			c.bearsInterest(c.kim, true)
 			c.RunFor(returnSeconds + 15)
 			c.rejects(c.bob, c.liquidation(c.kim), Healthy)
 		})
 	}
+	t.Run("the smallest coin", func(t *testing.T) {
+		c := base.fork(t)
+		c.Accepts(c.mallory, c.request(c.mallory, MinPlacementSats))
+		c.Settle()
+		c.repay(c.mallory, c.owed(c.mallory)-100_000)
+		c.inPhase(c.mallory, PlacementKept, "")
+		c.repay(c.mallory, 1_000)
+		c.inPhase(c.mallory, PlacementEnded, "")
+	})
 }
 
 func TestHighUtilizationRecallsAllCoins(t *testing.T) {

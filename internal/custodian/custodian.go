@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"net/url"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -58,23 +59,23 @@ type Keeper struct {
 
 // Round does what is due, and describes the resulting state. After an error it can be called again.
 func (k *Keeper) Round(ctx context.Context) (Event, error) {
-	a, err := k.Client.Account(ctx, k.Account)
-	if err != nil {
+	a := new(client.Account)
+	current := url.Values{"consistency": {"linearizable"}} // A node that has lost its peers would otherwise hide a recall.
+	if err := k.Client.Get(ctx, "/v1/accounts/"+url.PathEscape(k.Account), current, a); err != nil {
 		return Event{}, err
 	}
-	p := a.Placement
-	if p == nil {
+	if a.Placement == nil {
 		return k.take(ctx, a)
 	}
 	e, err := k.keep(ctx, a)
-	e.Placement = p
+	e.Placement = a.Placement
 	return e, err
 }
 
 func (k *Keeper) keep(ctx context.Context, a *client.Account) (Event, error) {
 	p := a.Placement
 	unhealthy := p.HealthFactor != nil && below(*p.HealthFactor, returnHealthBps)
-	switch recorded, err := k.recorded(p); {
+	switch recorded, err := load[record](k.recordFile()); {
 	case err != nil:
 		return Event{}, err
 	case recorded != nil:
@@ -83,6 +84,8 @@ func (k *Keeper) keep(ctx context.Context, a *client.Account) (Event, error) {
 		return event(Holding, "The coin is on its way, as payout %d.", p.Outflow), nil
 	case p.Phase == client.PlacementKept && !unhealthy:
 		return event(Holding, "The coin of %s is kept, and earns the fee.", coins(number(p.Amount))), nil
+	case p.ReturnsHalted && unhealthy:
+		return event(Warning, "The health factor is below 1.2, but Bitcoin payouts are halted. Add collateral, because a halt delays a liquidation only for a time."), nil
 	case p.ReturnsHalted:
 		return event(Warning, "The coin should be returned, but Bitcoin payouts are halted. It will be returned after the halt."), nil
 	}
@@ -95,12 +98,17 @@ func (k *Keeper) take(ctx context.Context, a *client.Account) (Event, error) {
 	if err != nil {
 		return Event{}, err
 	}
+	finished, err := k.finish(ctx)
 	supplied := number(bitcoinOf(a).Supplied)
 	switch {
-	case terms.ShareBps == 0:
-		return event(Waiting, "This cluster's members have not voted for custodians."), nil
+	case err != nil:
+		return Event{}, err
 	case a.HasDebt():
 		return event(Warning, "The account has debt, so it cannot take a coin. Run coffer repay to see how to repay it."), nil
+	case !finished:
+		return event(Waiting, "The coin is returned, but the cluster has not certified that yet."), nil
+	case terms.ShareBps == 0:
+		return event(Waiting, "This cluster's members have not voted for custodians."), nil
 	case supplied < FeeReserveSats-1: // A supply is rounded down.
 		return event(Warning, "A coin needs a BTC supply of %s for network fees. Run coffer supply btc to see where to send it.", coins(FeeReserveSats)), nil
 	case number(terms.Room) == 0:
@@ -164,6 +172,9 @@ func (k *Keeper) request(ctx context.Context, sats int64) (Event, error) {
 		return event(Waiting, "A coin would leave the health factor below 1.5."), nil
 	case number(preview.Fee) > FeeReserveSats/2:
 		return event(Waiting, "Bitcoin's network fees are too high to take a coin."), nil
+	}
+	if err := k.checkRecords(); err != nil {
+		return Event{}, fmt.Errorf("no coin was taken, because its return could not be recorded: %w", err)
 	}
 	r, err := k.Client.Submit(ctx, k.Signer, action)
 	if err != nil {

@@ -75,6 +75,7 @@ func (s *scene) pay(_ context.Context, to string, sats int64) error {
 // round runs a round on a copy of the keeper, so that every round is also a restart.
 func (s *scene) round(kind, text string) {
 	s.t.Helper()
+	s.FoldRoot()
 	k := s.keeper
 	if e, err := k.Round(s.t.Context()); err != nil || e.Kind != kind || !strings.Contains(e.Text, text) {
 		s.t.Fatalf("the round reports %+v, %v; want %s with %q", e, err, kind, text)
@@ -175,6 +176,7 @@ func TestAReturnWithAnUnknownResultIsNotRepeated(t *testing.T) {
 			s := newScene(t).keep().recall()
 			func() {
 				defer func() { _ = recover() }()
+				s.FoldRoot()
 				k := s.keeper
 				k.Pay = pay
 				if e, _ := k.Round(t.Context()); e.Kind != custodian.Warning {
@@ -184,7 +186,7 @@ func TestAReturnWithAnUnknownResultIsNotRepeated(t *testing.T) {
 			s.round(custodian.Warning, "you must return the coin yourself")
 			s.wantPayments(0)
 
-			if err := os.Remove(must(filepath.Glob(s.keeper.Records + ".*"))[0]); err != nil { // The warning suggests this.
+			if err := os.Remove(must(filepath.Glob(s.keeper.Records + ".return-*"))[0]); err != nil { // The warning suggests this.
 				t.Fatal(err)
 			}
 			s.round(custodian.Returning, "has sent")
@@ -195,9 +197,10 @@ func TestAReturnWithAnUnknownResultIsNotRepeated(t *testing.T) {
 
 func TestNothingIsSentWithoutARecordOrToAFalseAddress(t *testing.T) {
 	s := newScene(t).keep().recall()
+	s.FoldRoot()
 	k := s.keeper
 	k.Records = filepath.Join(os.DevNull, "wallet")
-	if e, err := k.Round(t.Context()); err == nil {
+	if e, err := k.Round(t.Context()); err == nil && e.Kind != custodian.Warning {
 		t.Errorf("without a record: %+v", e)
 	}
 

@@ -2,44 +2,15 @@ package custodian
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // A node sees a payment only once it is in a block. Bitcoin takes more than an hour for one about once in 400 times.
 const confirmWithin = time.Hour
-
-// record is written before the wallet is asked to return a coin, so that no crash leads to a second payment.
-type record struct {
-	Time    time.Time `json:"time"`
-	Address string    `json:"address"`
-	Sats    int64     `json:"sats"`
-	Sent    bool      `json:"sent"` // the wallet has reported success
-}
-
-// recordFile names the record of a placement. It stays after the return, because a node that lags may show that
-// placement again.
-func (k *Keeper) recordFile(p *client.Placement) string {
-	return fmt.Sprintf("%s.return-%s-%d", k.Records, k.Account, p.Outflow)
-}
-
-// recorded returns the record of a placement's return, or nil if there is none.
-func (k *Keeper) recorded(p *client.Placement) (*record, error) {
-	var r record
-	err := userfile.ReadJSON(k.recordFile(p), 1<<10, &r)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return &r, err
-}
 
 // giveBack has the wallet repay the debt at the account's verified repay address.
 func (k *Keeper) giveBack(ctx context.Context, a *client.Account) (Event, error) {
@@ -58,22 +29,19 @@ func (k *Keeper) giveBack(ctx context.Context, a *client.Account) (Event, error)
 	if err != nil {
 		return Event{}, err
 	}
-	// The quote allows for hours at the pool's highest rate, which a large coin may not cover. The wallet must keep
-	// enough for its fee, and a small remainder ends the placement too.
-	r := record{Time: k.Now().UTC(), Address: to.Pay(), Sats: min(number(quote.Amount), max(number(p.Amount), number(p.Owed))-FeeReserveSats/2)}
-	file := k.recordFile(p)
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return Event{}, err
+	// The wallet may hold only the coin, from which it must also pay its fee. A small rest of the debt ends the placement too.
+	r := record{Time: k.Now().UTC(), Address: to.Pay(), Sats: number(quote.Amount)}
+	if coin := number(p.Amount); coin > FeeReserveSats {
+		r.Sats = min(r.Sats, coin-FeeReserveSats/2)
 	}
-	if err := userfile.Create(file, func(f *os.File) error { return json.NewEncoder(f).Encode(r) }); err != nil { // It also excludes a second daemon.
-		return Event{}, fmt.Errorf("the coin was not returned, because that could not be recorded: %w", err)
+	if err := k.begin(ctx, &r); err != nil {
+		return event(Warning, "The coin was not returned: %v. If this lasts, you must return the coin yourself: run coffer custodian status.", err), nil
 	}
 	if err := k.Pay(ctx, r.Address, r.Sats); err != nil {
-		return event(Warning, "The return has failed: %v. %s", err, k.byHand(p)), nil
+		return event(Warning, "The return has failed: %v. %s", err, k.byHand()), nil
 	}
 	r.Sent = true
-	text, _ := json.Marshal(r) // A record has nothing that cannot be encoded.
-	return k.follow(a, r), userfile.Write(file, text, userfile.Edit)
+	return k.follow(a, r), save(k.recordFile(), r)
 }
 
 // follow describes a return that was begun, and warns if it may not arrive in time.
@@ -87,17 +55,17 @@ func (k *Keeper) follow(a *client.Account, r record) Event {
 		patience = min(patience, max(p.Deadline.Sub(r.Time)/2, time.Minute/2))
 	}
 	switch {
-	case number(p.Owed)-seen < FeeReserveSats:
+	case seen >= r.Sats || number(p.Owed)-seen < FeeReserveSats:
 		return event(Returning, "The return is in a block, and is waiting for confirmations.")
 	case !r.Sent:
-		return event(Warning, "The wallet was asked to send %s to %s, but may not have done so. %s", coins(r.Sats), r.Address, k.byHand(p))
+		return event(Warning, "The wallet was asked to send %s to %s, but may not have done so. %s", coins(r.Sats), r.Address, k.byHand())
 	case k.Now().Sub(r.Time) > patience:
-		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. %s", coins(r.Sats), r.Address, k.byHand(p))
+		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. %s", coins(r.Sats), r.Address, k.byHand())
 	}
 	return event(Returning, "The wallet has sent %s to %s.", coins(r.Sats), r.Address)
 }
 
-func (k *Keeper) byHand(p *client.Placement) string {
+func (k *Keeper) byHand() string {
 	return fmt.Sprintf("Check your wallet. If no payment is on its way, you must return the coin yourself: run coffer custodian status, "+
-		"or delete %s to have the wallet asked again.", k.recordFile(p))
+		"or delete %s to have the wallet asked again.", k.recordFile())
 }

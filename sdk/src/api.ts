@@ -5953,7 +5953,7 @@ export interface components {
              * @description The cause. unknown is what the node's history does not explain, interest includes rounding, reinstated is written-off debt that is owed again, and loss is a share of a pool's loss. borrowed and withdrawn include pending payouts and their fees.
              * @enum {string}
              */
-            kind: "unknown" | "deposited" | "borrowed" | "fees" | "interest" | "refunded" | "repaid" | "sold" | "liquidated" | "written-off" | "reinstated" | "loss" | "other" | "withdrawn";
+            kind: "unknown" | "deposited" | "borrowed" | "fees" | "interest" | "refunded" | "repaid" | "sold" | "liquidated" | "written-off" | "reinstated" | "loss" | "other" | "withdrawn" | "custodian-fee";
         };
         Tally: {
             /**

@@ -76,12 +76,12 @@ func (c *custody) keep() {
 }
 
 // follow starts member i's observer on a data directory. It must be called in a synctest bubble.
-func (c *custody) follow(ctx context.Context, i int, dir string) *Observer {
+func (c *custody) follow(t *testing.T, i int, dir string) *Observer {
 	m, proof := workertest.At(c.State.Frozen()), &lateProof{head: c.State.Head}
 	proof.certified.Store(true)
 	m.ID, m.Consensus, m.Chains = plantest.IDOf(c.Keys[i]), proof, map[string]chains.Chain{ledger.Bitcoin: c.chain}
 	o := NewObserver(m, dir, noScales{})
-	background.Go(c.T, func(context.Context) { o.Follow(ctx, ledger.Bitcoin) })
+	background.Go(t, func(ctx context.Context) { o.Follow(ctx, ledger.Bitcoin) })
 	return o
 }
 
@@ -117,7 +117,7 @@ func TestCoinSpentUnconfirmedIsRecalledAfterMissedBlocks(t *testing.T) {
 	dirs := map[int]string{0: t.TempDir(), 1: t.TempDir(), 3: t.TempDir()}
 	synctest.Test(t, func(t *testing.T) {
 		for i := range 2 {
-			c.want(t, "before the payout", c.follow(t.Context(), i, dirs[i]), 0, false)
+			c.want(t, "before the payout", c.follow(t, i, dirs[i]), 0, false)
 		}
 	})
 	c.chain.Foreign(c.coin)
@@ -128,7 +128,7 @@ func TestCoinSpentUnconfirmedIsRecalledAfterMissedBlocks(t *testing.T) {
 		c.Placement(c.account, ledger.PlacementKept)
 		var said []plan.Statement
 		synctest.Test(t, func(t *testing.T) {
-			o := c.follow(t.Context(), i, dirs[i])
+			o := c.follow(t, i, dirs[i])
 			c.want(t, "after the missed blocks", o, 1, true)
 			said = spentFacts(t, o)
 		})
@@ -157,7 +157,7 @@ func TestKeptCoinsAreLookedUpOncePerBlock(t *testing.T) {
 	due := c.State.Frozen()
 	c.State = sending
 	synctest.Test(t, func(t *testing.T) {
-		o := c.follow(t.Context(), 0, t.TempDir())
+		o := c.follow(t, 0, t.TempDir())
 		c.want(t, "without a kept coin", o, 0, false)
 		workertest.Of(o.Member).Show(kept)
 		c.want(t, "a new coin at the same block", o, 1, false)
@@ -180,7 +180,7 @@ func TestFailedLookupIsRetriedWithoutANewBlock(t *testing.T) {
 	c.keep()
 	c.chain.failing.Store(true)
 	synctest.Test(t, func(t *testing.T) {
-		o := c.follow(t.Context(), 0, t.TempDir())
+		o := c.follow(t, 0, t.TempDir())
 		time.Sleep(keptRetry / 2) // This keeps the checks away from the moments of the retries.
 		c.chain.lookups.Store(0)
 		c.want(t, "while lookups fail", o, int64(time.Minute/keptRetry), false)
@@ -198,7 +198,7 @@ func TestChainNodeThatIsBehindIsNotAskedForKeptCoins(t *testing.T) {
 	c.SettleBitcoin(c.payout)
 	p := c.Placement(c.account, ledger.PlacementKept)
 	synctest.Test(t, func(t *testing.T) {
-		o := c.follow(t.Context(), 0, t.TempDir())
+		o := c.follow(t, 0, t.TempDir())
 		c.want(t, "behind the ledger", o, 0, false)
 		c.chain.Mine(int(p.Kept - c.chain.Height()))
 		c.want(t, "at the ledger's height", o, 1, false)

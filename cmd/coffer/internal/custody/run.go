@@ -34,8 +34,11 @@ address against your pinned keys, and sends nothing while Bitcoin payouts are ha
 
 The pay command gets the address and the amount in BTC as two more arguments, unless it uses $1 and
 $2 itself. It must work without a terminal, and finish within --timeout. Your wallet chooses the
-network fee. The command is run at most once for each coin, which a file beside the wallet file
-records. If the payment does not appear, a warning tells you what to do, and is repeated hourly.
+network fee. The command is run at most once for each debt that the cluster has certified, which
+files beside the wallet file record. If the payment does not appear, a warning tells you what to do,
+and is repeated hourly.
+
+A dishonest node could hide a recall, so also run coffer notify with other operators' nodes.
 
 To leave, stop this command and pay what coffer custodian status shows.
 
