@@ -120,11 +120,9 @@ func TestNobodyDefaultsDuringAnOutage(t *testing.T) {
 		}
 	}
 	for name, outage := range map[string]func(custodyCluster){
-		"a halt":                         stop("", FlagHalt, 2*returnSeconds),
-		"a halt that ends before it":     stop("", FlagHalt, 30),
-		"a pause":                        stop("btc", FlagPaused, 2*returnSeconds),
-		"members who cannot see Bitcoin": func(c custodyCluster) { c.Later(1_000_000); c.RefreshFees() },
-		"a cluster that catches up":      func(c custodyCluster) { c.Pass(3_600) },
+		"a halt":                     stop("", FlagHalt, 2*returnSeconds),
+		"a halt that ends before it": stop("", FlagHalt, 30),
+		"a pause":                    stop("btc", FlagPaused, 2*returnSeconds),
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := base.fork(t)
@@ -136,11 +134,20 @@ func TestNobodyDefaultsDuringAnOutage(t *testing.T) {
 			c.inPhase(c.kim, PlacementDefaulted, RecallSpent)
 		})
 	}
-	t.Run("a short outage only stops the clock", func(t *testing.T) {
-		c := base.fork(t)
-		c.Pass(240)
-		c.within("the time that is left", (c.placement(c.kim).Deadline-c.State.Millis)/1000, 90, 135)
-	})
+	for name, outage := range map[string]func(custodyCluster){
+		"members who cannot see Bitcoin": func(c custodyCluster) { c.Later(1_000_000); c.RefreshFees() },
+		"a cluster that catches up":      func(c custodyCluster) { c.Pass(3_600) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := base.fork(t)
+			outage(c)
+			c.inPhase(c.kim, PlacementDue, RecallSpent)
+			c.within("the time that is left", (c.placement(c.kim).Deadline-c.State.Millis)/1000, 60, 135)
+			c.untilDeadline(c.kim, 0)
+			c.accrue()
+			c.inPhase(c.kim, PlacementDefaulted, RecallSpent)
+		})
+	}
 }
 
 func TestEitherRepayAddressMeetsTheDeadline(t *testing.T) {

@@ -168,20 +168,19 @@ func (x *execution) reviewPlacements() {
 	for _, id := range s.Placements.keys() {
 		p := s.Placements.at(id)
 		due := p.Phase == PlacementDue
-		late := due && p.Deadline <= s.Millis
 		switch {
 		case p.Phase == PlacementKept && needed:
 			x.recall(id, RecallUtilization)
 		case p.Phase == PlacementKept && p.Kept+PlacementTermBlocks <= tip:
 			x.recall(id, RecallTerm)
-		case due && halted, late && outage:
+		case due && halted:
 			p.Deadline = s.Millis + p.ReturnSeconds*1000
 			s.Placements.put(id, p)
 		case due && outage: // The deadline only stands still, because one member can cause a short outage.
 			sinceAccrual := (s.Time()/lending.AccrualSeconds - s.LastTick) * lending.AccrualSeconds * 1000
-			p.Deadline = min(p.Deadline+sinceAccrual, s.Millis+p.ReturnSeconds*1000)
+			p.Deadline = min(max(p.Deadline+sinceAccrual, s.Millis+1), s.Millis+p.ReturnSeconds*1000)
 			s.Placements.put(id, p)
-		case late && !s.returnAttested(id, p):
+		case due && p.Deadline <= s.Millis && !s.returnAttested(id, p):
 			p.Phase = PlacementDefaulted
 			x.putPlacement(id, p)
 		}
@@ -192,6 +191,12 @@ func (x *execution) reviewPlacements() {
 // Their deadlines start again when that ends.
 func (s *State) ReturnsHalted() bool {
 	return s.Pools.has(placedPool) && s.stopped(placedPool) || s.quenching()
+}
+
+// excusesCustodians reports whether custodians have a grace period, because they were told to send nothing. After a
+// halt, the pool's own grace period follows.
+func (s *State) excusesCustodians() bool {
+	return s.ReturnsHalted() || s.Quenched != nil && s.Millis < s.Quenched.Over+s.OutageGraceSeconds()*1000
 }
 
 // RecallBps returns the utilization of the Bitcoin pool above which all coins are recalled.

@@ -64,7 +64,6 @@ func TestTheCustodiansDaemonRunsThePayCommand(t *testing.T) {
 		t.Setenv("PAID", paid)
 		round := func(want string, fails bool) {
 			t.Helper()
-			c.FoldRoot()
 			stdout, _, err := capture(t.Context(), "custodian", "run", "--once", "--max", "0.1", "--pay-command", command)
 			if (err != nil) != fails || !strings.Contains(stdout, want) {
 				t.Fatalf("got %q, %v; want %q", stdout, err, want)

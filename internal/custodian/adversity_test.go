@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -92,50 +91,36 @@ func (s *scene) rewrite(change func(*client.Account)) {
 	}
 }
 
-func TestANodeCannotChooseHowMuchTheWalletPays(t *testing.T) {
+func TestOtherNodesExposeALieAboutTheCoin(t *testing.T) {
 	s := newScene(t).keep()
-	s.rewrite(func(a *client.Account) {
-		const fiveCoins = "500000000"
-		a.Placement.Phase, a.Placement.Amount, a.Placement.Owed = client.PlacementDue, fiveCoins, fiveCoins
-		for _, at := range a.Health.Positions {
-			if at.Repayment != nil {
-				at.Repayment.Amount = fiveCoins
-			}
+	honest := httptest.NewServer(api.New(s.Cluster, api.Config{History: s.History()}))
+	t.Cleanup(honest.Close)
+	s.keeper.Others = []*client.Client{must(client.New(honest.URL, s.keeper.Client.Pin()))}
+	s.round(custodian.Holding, "earns the fee")
+	s.recall()
+	for name, lie := range map[string]func(*client.Account){
+		"no recall":      func(a *client.Account) { a.Placement.Phase = client.PlacementKept },
+		"no coin":        func(a *client.Account) { a.Placement = nil },
+		"a halt":         func(a *client.Account) { a.Placement.ReturnsHalted = true },
+		"a smaller coin": func(a *client.Account) { a.Placement.Amount = "200000" },
+		"another coin":   func(a *client.Account) { a.Placement.Outflow++ },
+	} {
+		s.rewrite(lie)
+		if e, err := s.keeper.Round(t.Context()); !errors.Is(err, client.ErrNodesDisagree) {
+			t.Errorf("%s: %+v, %v", name, e, err)
 		}
-	})
-	s.round(custodian.Warning, "has not proven")
+	}
 	s.wantPayments(0)
+	s.serve = nil
+	s.round(custodian.Returning, "has sent")
 }
 
-func TestANodeCannotHaveTheWalletPayTwice(t *testing.T) {
-	s := newScene(t).keep().recall()
-	s.round(custodian.Returning, "has sent")
-	due := *s.account()
-	another := func(a *client.Account) {
-		*a = due
-		a.Placement.Outflow++
-	}
-	s.rewrite(func(a *client.Account) { *a = client.Account{} })
-	s.round(custodian.Waiting, "not certified")
-	s.rewrite(another)
-	s.round(custodian.Returning, "has sent")
-
-	s.serve = nil
-	outdated := must(json.Marshal(must(s.keeper.Client.Proof(t.Context(), s.keeper.Account))))
-	s.Deposit(s.keeper.Account, "btc", ledger.PurposeRepay, uint64(s.paid[0]))
-	s.round(custodian.Waiting, "have not voted")
-	s.rewrite(another)
-	lie := s.serve
-	s.serve = func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		if path.Base(r.URL.Path) != "proof" {
-			lie(node, w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(outdated)
-	}
-	s.round(custodian.Warning, "has not proven")
-	s.wantPayments(1)
+func TestTheWalletPaysNoMoreThanTheLimit(t *testing.T) {
+	s := newScene(t)
+	s.keeper.MaxSats = 10_000_000
+	s.keep().recall().rewrite(func(a *client.Account) { a.Placement.Amount = "500000000" })
+	s.round(custodian.Warning, "larger than the limit")
+	s.wantPayments(0)
 }
 
 // The daemon and the manual tell a custodian to send nothing during a halt, so the halt must not cost their collateral.

@@ -43,11 +43,12 @@ type Event struct {
 
 // Keeper looks after the coin of one account.
 type Keeper struct {
-	Client  *client.Client // with the pin against which the repay address is verified
+	Client  *client.Client   // with the pin against which the repay address is verified
+	Others  []*client.Client // other operators' nodes, which confirm the state of the coin
 	Signer  client.Signer
 	Account string
 	To      string // the address for a coin; empty for that of the signer
-	MaxSats int64  // the largest coin to take; 0 means no limit
+	MaxSats int64  // the largest coin to take or to return; 0 means no limit
 
 	// Records is the beginning of the names of the files that record the returns.
 	Records string
@@ -59,9 +60,11 @@ type Keeper struct {
 
 // Round does what is due, and describes the resulting state. After an error it can be called again.
 func (k *Keeper) Round(ctx context.Context) (Event, error) {
-	a := new(client.Account)
-	current := url.Values{"consistency": {"linearizable"}} // A node that has lost its peers would otherwise hide a recall.
-	if err := k.Client.Get(ctx, "/v1/accounts/"+url.PathEscape(k.Account), current, a); err != nil {
+	a, err := k.read(ctx, k.Client)
+	if err != nil {
+		return Event{}, err
+	}
+	if err := k.confirm(ctx, a); err != nil {
 		return Event{}, err
 	}
 	if a.Placement == nil {
@@ -72,24 +75,68 @@ func (k *Keeper) Round(ctx context.Context) (Event, error) {
 	return e, err
 }
 
+// read is linearizable, because a node that has lost its peers would otherwise hide a recall.
+func (k *Keeper) read(ctx context.Context, node *client.Client) (*client.Account, error) {
+	var a client.Account
+	return &a, node.Get(ctx, "/v1/accounts/"+url.PathEscape(k.Account), url.Values{"consistency": {"linearizable"}}, &a)
+}
+
+// coin has the facts that decide whether the wallet pays, and how much. No proof covers them.
+type coin struct {
+	outflow       uint64
+	phase, amount string
+	halted        bool
+}
+
+func coinOf(a *client.Account) coin {
+	if p := a.Placement; p != nil {
+		return coin{p.Outflow, p.Phase, p.Amount, p.ReturnsHalted}
+	}
+	return coin{}
+}
+
+// confirm returns an error unless the other nodes agree with what the first one has said about the coin.
+func (k *Keeper) confirm(ctx context.Context, a *client.Account) error {
+	if len(k.Others) == 0 {
+		return nil
+	}
+	nodes := append([]*client.Client{k.Client}, k.Others...)
+	agreed, _, err := client.Confirmed(ctx, nodes, k.Account, func(ctx context.Context, node *client.Client) (coin, error) {
+		other, err := k.read(ctx, node)
+		return coinOf(other), err
+	})
+	if err == nil && agreed != coinOf(a) {
+		err = client.ErrNodesDisagree
+	}
+	if err != nil {
+		return fmt.Errorf("the state of the coin is not confirmed, so check it at another node if this lasts: %w", err)
+	}
+	return nil
+}
+
 func (k *Keeper) keep(ctx context.Context, a *client.Account) (Event, error) {
-	p := a.Placement
+	p, incoming := a.Placement, int64(0)
+	if quote := bitcoinOf(a).Repayment; quote != nil {
+		incoming = number(quote.Incoming)
+	}
 	unhealthy := p.HealthFactor != nil && below(*p.HealthFactor, returnHealthBps)
-	switch recorded, err := load[record](k.recordFile()); {
+	switch recorded, err := k.recorded(p); {
 	case err != nil:
 		return Event{}, err
+	case incoming > 0 && (number(p.Owed)-incoming < FeeReserveSats || recorded != nil && incoming >= recorded.Sats):
+		return event(Returning, "The return is in a block, and is waiting for confirmations."), nil
 	case recorded != nil:
-		return k.follow(a, *recorded), nil
+		return k.follow(p, *recorded), nil
 	case p.Phase == client.PlacementSending:
 		return event(Holding, "The coin is on its way, as payout %d.", p.Outflow), nil
 	case p.Phase == client.PlacementKept && !unhealthy:
 		return event(Holding, "The coin of %s is kept, and earns the fee.", coins(number(p.Amount))), nil
-	case p.ReturnsHalted && unhealthy:
+	case p.ReturnsHalted && unhealthy && p.Phase != client.PlacementDefaulted:
 		return event(Warning, "The health factor is below 1.2, but Bitcoin payouts are halted. Add collateral, because a halt delays a liquidation only for a time."), nil
 	case p.ReturnsHalted:
 		return event(Warning, "The coin should be returned, but Bitcoin payouts are halted. It will be returned after the halt."), nil
 	}
-	return k.giveBack(ctx, a)
+	return k.giveBack(ctx, p)
 }
 
 // take requests the largest coin that the room, the collateral and MaxSats allow.
@@ -98,15 +145,10 @@ func (k *Keeper) take(ctx context.Context, a *client.Account) (Event, error) {
 	if err != nil {
 		return Event{}, err
 	}
-	finished, err := k.finish(ctx)
 	supplied := number(bitcoinOf(a).Supplied)
 	switch {
-	case err != nil:
-		return Event{}, err
 	case a.HasDebt():
 		return event(Warning, "The account has debt, so it cannot take a coin. Run coffer repay to see how to repay it."), nil
-	case !finished:
-		return event(Waiting, "The coin is returned, but the cluster has not certified that yet."), nil
 	case terms.ShareBps == 0:
 		return event(Waiting, "This cluster's members have not voted for custodians."), nil
 	case supplied < FeeReserveSats-1: // A supply is rounded down.

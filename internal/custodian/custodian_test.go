@@ -75,7 +75,6 @@ func (s *scene) pay(_ context.Context, to string, sats int64) error {
 // round runs a round on a copy of the keeper, so that every round is also a restart.
 func (s *scene) round(kind, text string) {
 	s.t.Helper()
-	s.FoldRoot()
 	k := s.keeper
 	if e, err := k.Round(s.t.Context()); err != nil || e.Kind != kind || !strings.Contains(e.Text, text) {
 		s.t.Fatalf("the round reports %+v, %v; want %s with %q", e, err, kind, text)
@@ -176,7 +175,6 @@ func TestAReturnWithAnUnknownResultIsNotRepeated(t *testing.T) {
 			s := newScene(t).keep().recall()
 			func() {
 				defer func() { _ = recover() }()
-				s.FoldRoot()
 				k := s.keeper
 				k.Pay = pay
 				if e, _ := k.Round(t.Context()); e.Kind != custodian.Warning {
@@ -197,10 +195,9 @@ func TestAReturnWithAnUnknownResultIsNotRepeated(t *testing.T) {
 
 func TestNothingIsSentWithoutARecordOrToAFalseAddress(t *testing.T) {
 	s := newScene(t).keep().recall()
-	s.FoldRoot()
 	k := s.keeper
 	k.Records = filepath.Join(os.DevNull, "wallet")
-	if e, err := k.Round(t.Context()); err == nil && e.Kind != custodian.Warning {
+	if e, err := k.Round(t.Context()); err == nil {
 		t.Errorf("without a record: %+v", e)
 	}
 

@@ -2,24 +2,64 @@ package custodian
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // A node sees a payment only once it is in a block. Bitcoin takes more than an hour for one about once in 400 times.
 const confirmWithin = time.Hour
 
-// giveBack has the wallet repay the debt at the account's verified repay address.
-func (k *Keeper) giveBack(ctx context.Context, a *client.Account) (Event, error) {
-	p, quote := a.Placement, bitcoinOf(a).Repayment
-	if quote == nil {
-		return Event{}, errors.New("the node does not say how much to repay")
+// record is written before the wallet is asked to return a coin, so that no crash leads to a second payment.
+type record struct {
+	Time    time.Time `json:"time"`
+	Address string    `json:"address"`
+	Sats    int64     `json:"sats"`
+	Sent    bool      `json:"sent"` // the wallet has reported success
+}
+
+// recordFile names the record of a placement. It stays after the return, because a node that lags may show that
+// placement again.
+func (k *Keeper) recordFile(p *client.Placement) string {
+	return fmt.Sprintf("%s.return-%s-%d", k.Records, k.Account, p.Outflow)
+}
+
+// recorded returns the record of a placement's return, or nil if there is none.
+func (k *Keeper) recorded(p *client.Placement) (*record, error) {
+	var r record
+	err := userfile.ReadJSON(k.recordFile(p), 1<<10, &r)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	if number(quote.Amount) == 0 || number(p.Owed)-number(quote.Incoming) < FeeReserveSats {
-		return event(Returning, "A repayment is already on its way."), nil
+	return &r, err
+}
+
+// checkRecords returns an error if no return could be recorded.
+func (k *Keeper) checkRecords() error {
+	dir := filepath.Dir(k.Records)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, ".return-")
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
+
+// giveBack has the wallet send the coin to the account's verified repay address. The amount depends only on the coin,
+// which the nodes have confirmed and the wallet holds. A surplus becomes supply, and a small rest ends the placement too.
+func (k *Keeper) giveBack(ctx context.Context, p *client.Placement) (Event, error) {
+	sats := number(p.Amount)
+	if sats <= FeeReserveSats || k.MaxSats > 0 && sats > k.MaxSats {
+		return event(Warning, "The coin is unknown or larger than the limit, so you must return it yourself: run coffer custodian status."), nil
 	}
 	asset, err := k.Client.AssetNamed(ctx, client.CustodyPool)
 	if err != nil {
@@ -29,43 +69,38 @@ func (k *Keeper) giveBack(ctx context.Context, a *client.Account) (Event, error)
 	if err != nil {
 		return Event{}, err
 	}
-	// The wallet may hold only the coin, from which it must also pay its fee. A small rest of the debt ends the placement too.
-	r := record{Time: k.Now().UTC(), Address: to.Pay(), Sats: number(quote.Amount)}
-	if coin := number(p.Amount); coin > FeeReserveSats {
-		r.Sats = min(r.Sats, coin-FeeReserveSats/2)
+	r := record{Time: k.Now().UTC(), Address: to.Pay(), Sats: sats - FeeReserveSats/2} // The rest pays the network fee.
+	file := k.recordFile(p)
+	if err = k.checkRecords(); err == nil {
+		err = userfile.Create(file, func(f *os.File) error { return json.NewEncoder(f).Encode(r) }) // It also excludes a second daemon.
 	}
-	if err := k.begin(ctx, &r); err != nil {
-		return event(Warning, "The coin was not returned: %v. If this lasts, you must return the coin yourself: run coffer custodian status.", err), nil
+	if err != nil {
+		return Event{}, fmt.Errorf("the coin was not returned, because that could not be recorded: %w", err)
 	}
 	if err := k.Pay(ctx, r.Address, r.Sats); err != nil {
-		return event(Warning, "The return has failed: %v. %s", err, k.byHand()), nil
+		return event(Warning, "The return has failed: %v. %s", err, k.byHand(p)), nil
 	}
 	r.Sent = true
-	return k.follow(a, r), save(k.recordFile(), r)
+	text, _ := json.Marshal(r) // A record has nothing that cannot be encoded.
+	return k.follow(p, r), userfile.Write(file, text, userfile.Edit)
 }
 
 // follow describes a return that was begun, and warns if it may not arrive in time.
-func (k *Keeper) follow(a *client.Account, r record) Event {
-	p, seen := a.Placement, int64(0)
-	if quote := bitcoinOf(a).Repayment; quote != nil {
-		seen = number(quote.Incoming)
-	}
+func (k *Keeper) follow(p *client.Placement, r record) Event {
 	patience := confirmWithin
 	if p.Deadline != nil {
 		patience = min(patience, max(p.Deadline.Sub(r.Time)/2, time.Minute/2))
 	}
 	switch {
-	case seen >= r.Sats || number(p.Owed)-seen < FeeReserveSats:
-		return event(Returning, "The return is in a block, and is waiting for confirmations.")
 	case !r.Sent:
-		return event(Warning, "The wallet was asked to send %s to %s, but may not have done so. %s", coins(r.Sats), r.Address, k.byHand())
+		return event(Warning, "The wallet was asked to send %s to %s, but may not have done so. %s", coins(r.Sats), r.Address, k.byHand(p))
 	case k.Now().Sub(r.Time) > patience:
-		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. %s", coins(r.Sats), r.Address, k.byHand())
+		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. %s", coins(r.Sats), r.Address, k.byHand(p))
 	}
 	return event(Returning, "The wallet has sent %s to %s.", coins(r.Sats), r.Address)
 }
 
-func (k *Keeper) byHand() string {
+func (k *Keeper) byHand(p *client.Placement) string {
 	return fmt.Sprintf("Check your wallet. If no payment is on its way, you must return the coin yourself: run coffer custodian status, "+
-		"or delete %s to have the wallet asked again.", k.recordFile())
+		"or delete %s to have the wallet asked again.", k.recordFile(p))
 }

@@ -106,8 +106,8 @@ func (c *Client) noteVersion(version uint64) {
 	c.pin.Store(&next)
 }
 
-// CertifiedAccount returns the account under the newest root for which a node has a valid proof, or an empty account.
-func (c *Client) CertifiedAccount(ctx context.Context, account string) ledger.Account {
+// certifiedRow returns the account under the newest root for which a node has a valid proof, or an empty account.
+func (c *Client) certifiedRow(ctx context.Context, account string) ledger.Account {
 	if p := newestProof(ctx, c.nodes(), account); p != nil {
 		return p.row
 	}

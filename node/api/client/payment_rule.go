@@ -220,7 +220,7 @@ func (c *Client) attemptsBefore(ctx context.Context, next *record) (attempts []r
 	}
 	brief, cancel := context.WithTimeout(ctx, stragglerWait)
 	defer cancel()
-	if err := c.settle(ctx, next.account, c.CertifiedAccount(brief, next.account)); err != nil {
+	if err := c.settle(ctx, next.account, c.certifiedRow(brief, next.account)); err != nil {
 		return nil, err
 	}
 	return attempts, c.payments.update(ctx, read)
@@ -289,7 +289,7 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 		return due, nil, err
 	}
 	if next.isPayment() {
-		row := c.CertifiedAccount(ctx, held.account)
+		row := c.certifiedRow(ctx, held.account)
 		if err := c.settle(ctx, held.account, row); err != nil {
 			return 0, nil, err
 		}
@@ -468,7 +468,7 @@ func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record)
 	if err != nil || !quick && len(c.others) == 0 {
 		return err
 	}
-	row := c.CertifiedAccount(ctx, next.account)
+	row := c.certifiedRow(ctx, next.account)
 	if err := c.settle(ctx, next.account, row); err != nil || near(row.Nonce) {
 		return cmp.Or(err, errAgain)
 	}

@@ -27,18 +27,18 @@ const runHelp = `Takes a coin when the pool has room, and returns it when it is 
 builds no transaction: --sign-command signs its requests, and --pay-command runs your own wallet.
 
 It takes the largest coin that leaves a health factor of 1.5, up to --max. For each coin, the
-account needs a BTC supply of 0.001 BTC, which pays the network fees of the payout and of the return.
+account needs a BTC supply of 0.001 BTC, which pays the network fees of the payout and the return.
 
 It returns the coin when it is due, or when the health factor is below 1.2. It verifies the repay
 address against your pinned keys, and sends nothing while Bitcoin payouts are halted.
 
 The pay command gets the address and the amount in BTC as two more arguments, unless it uses $1 and
 $2 itself. It must work without a terminal, and finish within --timeout. Your wallet chooses the
-network fee. The command is run at most once for each debt that the cluster has certified, which
-files beside the wallet file record. If the payment does not appear, a warning tells you what to do,
-and is repeated hourly.
+network fee. The amount is the coin less 0.0005 BTC for that fee, and a surplus becomes your supply.
+The command is run at most once for each coin, which a file beside the wallet file records. If the
+payment does not appear, a warning tells you what to do, and is repeated hourly.
 
-A dishonest node could hide a recall, so also run coffer notify with other operators' nodes.
+Pass two or more other operators' nodes to --also. A single node could hide a recall or invent one.
 
 To leave, stop this command and pay what coffer custodian status shows.
 
@@ -53,6 +53,7 @@ type daemon struct {
 	*session.Session
 	who                  session.Who
 	to, most, payCommand string
+	also                 []string
 	every                time.Duration
 	once                 bool
 
@@ -88,9 +89,10 @@ func newRunCmd() *cobra.Command {
 	f := cmd.Flags()
 	f.Lookup("sign-command").Usage = "shell command that reads a message on standard input and prints the signature of --signer (default: $COFFER_SIGN_COMMAND)"
 	f.Lookup("timeout").Usage = "maximum duration of one round, and of each command that it runs"
+	f.StringSliceVar(&d.also, "also", nil, "URLs of other operators' nodes that confirm the state of the coin")
 	f.StringVar(&d.payCommand, "pay-command", "", "shell command that makes your wallet pay an address an amount in BTC")
 	f.StringVar(&d.to, "to", "", toUsage)
-	f.StringVar(&d.most, "max", "", "largest coin to take, in BTC (default: what the collateral and the pool allow)")
+	f.StringVar(&d.most, "max", "", "largest coin to take or to return, in BTC (default: what the collateral and the pool allow)")
 	f.DurationVar(&d.every, "every", 15*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&d.once, "once", false, "run one round and exit, with status 1 after a warning")
 	return cmd
@@ -153,6 +155,9 @@ func (d *daemon) connect(ctx context.Context) (*custodian.Keeper, error) {
 	}
 	c.KeepPayments(client.NewPayments(nil)) // The ledger itself allows only one coin.
 	k := &custodian.Keeper{Client: c, Signer: signer, Account: account, Pay: d.pay, Now: time.Now}
+	if k.Others, err = session.AlsoClients(c.Pin(), d.also); err != nil {
+		return nil, err
+	}
 	if k.To, err = coinAddress(d.to, signer, asset); err != nil {
 		return nil, err
 	}

@@ -18,7 +18,8 @@ func (t *tracker) polledPlacement(node, id string, p *client.Placement, r *readi
 	case p.Phase == client.PlacementDefaulted:
 		r.figures += "\nYou are in default as a custodian, so only a repayment helps."
 		m.Kind, m.Title = "custody-default", "Coffer: you are in default as a custodian"
-		m.Text = "Your coin was not returned in time. Until it is, depositors can take its value from your collateral, with a penalty.\n" + how
+		m.Text = "Your coin was not returned in time. Until it is, depositors can take its value from your collateral, with a penalty.\n" +
+			`"coffer custodian status" shows what to do.`
 	case p.ReturnsHalted:
 		m.Title = "Coffer: your custodian's coin is recalled"
 		m.Text = "Your coin is recalled, but Bitcoin payouts are halted. Send nothing now. The deadline starts again after the halt."
