@@ -65,6 +65,8 @@ type Placement struct {
 	// These are set when it becomes DUE.
 	Reason   RecallReason `cbor:"11,keyasint,omitempty"`
 	Deadline uint64       `cbor:"12,keyasint,omitempty"` // ledger time, ms
+
+	Excused uint64 `cbor:"13,keyasint,omitempty"` // the end of the grace period that follows the last halt, in ledger time, ms
 }
 
 // CustodianTerms are the settings that apply to a new placement.

@@ -167,6 +167,10 @@ func (x *execution) reviewPlacements() {
 	halted, outage := s.ReturnsHalted(), s.Catching || s.unobserved(Bitcoin)
 	for _, id := range s.Placements.keys() {
 		p := s.Placements.at(id)
+		if halted {
+			p.Excused = s.newGraceEnd() * 1000
+			s.Placements.put(id, p)
+		}
 		due := p.Phase == PlacementDue
 		switch {
 		case p.Phase == PlacementKept && needed:
@@ -193,10 +197,10 @@ func (s *State) ReturnsHalted() bool {
 	return s.Pools.has(placedPool) && s.stopped(placedPool) || s.quenching()
 }
 
-// excusesCustodians reports whether custodians have a grace period, because they were told to send nothing. After a
-// halt, the pool's own grace period follows.
-func (s *State) excusesCustodians() bool {
-	return s.ReturnsHalted() || s.Quenched != nil && s.Millis < s.Quenched.Over+s.OutageGraceSeconds()*1000
+// excused reports whether an account is a custodian in a grace period, because custodians were told to send nothing.
+func (s *State) excused(id AccountID) bool {
+	p := s.Placements.row(id)
+	return p != nil && (s.ReturnsHalted() || s.Millis < p.Excused)
 }
 
 // RecallBps returns the utilization of the Bitcoin pool above which all coins are recalled.

@@ -10,10 +10,16 @@ import (
 
 // Custodians are told to send nothing during a disaster recovery, so they need time to pay afterward, as after a halt.
 func TestACustodianHasAGracePeriodAfterADisasterRecovery(t *testing.T) {
+	for _, hours := range []uint64{3, 25} { // The ledger forgets a long recovery as soon as it ends.
+		gracePeriodAfterRecovery(t, hours)
+	}
+}
+
+func gracePeriodAfterRecovery(t *testing.T, hours uint64) {
 	c := newCustodyCluster(t, withModelTimes)
 	c.keep(c.kim)
 	c.quenched()
-	c.RunFor(3 * 3_600)
+	c.RunFor(hours * 3_600)
 	c.btcAt(98_000)
 	c.RunFor(120)
 	if !c.State.ReturnsHalted() {
@@ -31,7 +37,8 @@ func TestACustodianHasAGracePeriodAfterADisasterRecovery(t *testing.T) {
 	if c.RefreshFees(); c.State.ReturnsHalted() {
 		t.Fatal("the recovery has not ended")
 	}
+	c.accrue()
 	if code := c.Ask(c.bob, c.liquidation(c.kim)); code != Grace {
-		t.Errorf("%d seconds after the custodian may pay again, a liquidation gives %s", (c.State.Millis-c.State.Quenched.Over)/1000, code)
+		t.Errorf("just after a recovery of %d hours, a liquidation gives %s", hours, code)
 	}
 }

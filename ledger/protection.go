@@ -133,7 +133,7 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 	if s.Millis < s.Delays.at(a.ID).EtherUntil || hidesEther(queued, s, a.ID) {
 		return DelayOutage, until
 	}
-	if s.Placements.has(a.ID) && s.excusesCustodians() {
+	if s.excused(a.ID) {
 		return DelayOutage, until
 	}
 	if end := s.graceEnd(legs, b); s.Time() < end {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"math/big"
-	"net/url"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -44,8 +43,9 @@ type Event struct {
 // Keeper looks after the coin of one account.
 type Keeper struct {
 	Client  *client.Client   // with the pin against which the repay address is verified
-	Others  []*client.Client // other operators' nodes, which confirm the state of the coin
+	Others  []*client.Client // other operators' nodes, which confirm the state of the coin and its repay address
 	Signer  client.Signer
+	Bitcoin client.Asset
 	Account string
 	To      string // the address for a coin; empty for that of the signer
 	MaxSats int64  // the largest coin to take or to return; 0 means no limit
@@ -60,83 +60,45 @@ type Keeper struct {
 
 // Round does what is due, and describes the resulting state. After an error it can be called again.
 func (k *Keeper) Round(ctx context.Context) (Event, error) {
-	a, err := k.read(ctx, k.Client)
+	a, err := k.confirmedAccount(ctx)
 	if err != nil {
 		return Event{}, err
 	}
-	if err := k.confirm(ctx, a); err != nil {
-		return Event{}, err
+	// Every round verifies the address, so that a problem shows before a deadline runs.
+	repay, err := k.Client.DepositAddress(ctx, k.Account, k.Bitcoin, client.Repay, k.Others...)
+	if err != nil {
+		return Event{}, fmt.Errorf("no coin can be taken or returned without a verified repay address: %w", err)
 	}
 	if a.Placement == nil {
 		return k.take(ctx, a)
 	}
-	e, err := k.keep(ctx, a)
+	e, err := k.keep(ctx, a.Placement, factsOf(a), repay.Pay())
 	e.Placement = a.Placement
 	return e, err
 }
 
-// read is linearizable, because a node that has lost its peers would otherwise hide a recall.
-func (k *Keeper) read(ctx context.Context, node *client.Client) (*client.Account, error) {
-	var a client.Account
-	return &a, node.Get(ctx, "/v1/accounts/"+url.PathEscape(k.Account), url.Values{"consistency": {"linearizable"}}, &a)
-}
-
-// coin has the facts that decide whether the wallet pays, and how much. No proof covers them.
-type coin struct {
-	outflow       uint64
-	phase, amount string
-	halted        bool
-}
-
-func coinOf(a *client.Account) coin {
-	if p := a.Placement; p != nil {
-		return coin{p.Outflow, p.Phase, p.Amount, p.ReturnsHalted}
-	}
-	return coin{}
-}
-
-// confirm returns an error unless the other nodes agree with what the first one has said about the coin.
-func (k *Keeper) confirm(ctx context.Context, a *client.Account) error {
-	if len(k.Others) == 0 {
-		return nil
-	}
-	nodes := append([]*client.Client{k.Client}, k.Others...)
-	agreed, _, err := client.Confirmed(ctx, nodes, k.Account, func(ctx context.Context, node *client.Client) (coin, error) {
-		other, err := k.read(ctx, node)
-		return coinOf(other), err
-	})
-	if err == nil && agreed != coinOf(a) {
-		err = client.ErrNodesDisagree
-	}
-	if err != nil {
-		return fmt.Errorf("the state of the coin is not confirmed, so check it at another node if this lasts: %w", err)
-	}
-	return nil
-}
-
-func (k *Keeper) keep(ctx context.Context, a *client.Account) (Event, error) {
-	p, incoming := a.Placement, int64(0)
-	if quote := bitcoinOf(a).Repayment; quote != nil {
-		incoming = number(quote.Incoming)
-	}
-	unhealthy := p.HealthFactor != nil && below(*p.HealthFactor, returnHealthBps)
+// keep decides by the confirmed facts alone. The other fields of p serve for the messages.
+func (k *Keeper) keep(ctx context.Context, p *client.Placement, f facts, repay string) (Event, error) {
 	switch recorded, err := k.recorded(p); {
 	case err != nil:
 		return Event{}, err
-	case incoming > 0 && (number(p.Owed)-incoming < FeeReserveSats || recorded != nil && incoming >= recorded.Sats):
+	case f.arriving:
 		return event(Returning, "The return is in a block, and is waiting for confirmations."), nil
 	case recorded != nil:
 		return k.follow(p, *recorded), nil
-	case p.Phase == client.PlacementSending:
-		return event(Holding, "The coin is on its way, as payout %d.", p.Outflow), nil
-	case p.Phase == client.PlacementKept && !unhealthy:
-		return event(Holding, "The coin of %s is kept, and earns the fee.", coins(number(p.Amount))), nil
-	case p.ReturnsHalted && unhealthy && p.Phase != client.PlacementDefaulted:
+	case f.phase == client.PlacementSending:
+		return event(Holding, "The coin is on its way, as payout %d.", f.outflow), nil
+	case f.sats <= FeeReserveSats || k.MaxSats > 0 && f.sats > k.MaxSats:
+		return event(Warning, "The coin is unknown or larger than the limit, so you must return it yourself: run coffer custodian status."), nil
+	case f.phase == client.PlacementKept && !f.unhealthy:
+		return event(Holding, "The coin of %s is kept, and earns the fee.", coins(f.sats)), nil
+	case f.halted && f.unhealthy && f.phase != client.PlacementDefaulted:
 		return event(Warning, "The health factor is below 1.2, but Bitcoin payouts are halted. Add collateral, because a halt delays a liquidation only for a time."), nil
-	case p.ReturnsHalted:
+	case f.halted:
 		return event(Warning, "The coin should be returned, but Bitcoin payouts are halted. It will be returned after the halt."), nil
 	}
-	return k.giveBack(ctx, p)
+	// The wallet may hold only the coin, and needs the rest for its fee. A surplus becomes supply.
+	return k.giveBack(ctx, p, record{Time: k.Now().UTC(), Address: repay, Sats: f.sats - FeeReserveSats/2})
 }
 
 // take requests the largest coin that the room, the collateral and MaxSats allow.

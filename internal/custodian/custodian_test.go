@@ -52,7 +52,7 @@ func newScene(t *testing.T) *scene {
 	s.Wait(0)
 	s.keeper = custodian.Keeper{
 		Client: c, Signer: wallet.SignerBTC(), Account: id, Records: filepath.Join(t.TempDir(), "wallet"), Pay: s.pay,
-		Now: func() time.Time { return s.now },
+		Bitcoin: must(c.AssetNamed(t.Context(), "btc")), Now: func() time.Time { return s.now },
 	}
 	return s
 }

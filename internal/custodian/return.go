@@ -54,24 +54,10 @@ func (k *Keeper) checkRecords() error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// giveBack has the wallet send the coin to the account's verified repay address. The amount depends only on the coin,
-// which the nodes have confirmed and the wallet holds. A surplus becomes supply, and a small rest ends the placement too.
-func (k *Keeper) giveBack(ctx context.Context, p *client.Placement) (Event, error) {
-	sats := number(p.Amount)
-	if sats <= FeeReserveSats || k.MaxSats > 0 && sats > k.MaxSats {
-		return event(Warning, "The coin is unknown or larger than the limit, so you must return it yourself: run coffer custodian status."), nil
-	}
-	asset, err := k.Client.AssetNamed(ctx, client.CustodyPool)
-	if err != nil {
-		return Event{}, err
-	}
-	to, err := k.Client.DepositAddress(ctx, k.Account, asset, client.Repay)
-	if err != nil {
-		return Event{}, err
-	}
-	r := record{Time: k.Now().UTC(), Address: to.Pay(), Sats: sats - FeeReserveSats/2} // The rest pays the network fee.
-	file := k.recordFile(p)
-	if err = k.checkRecords(); err == nil {
+// giveBack records a payment, and has the wallet make it.
+func (k *Keeper) giveBack(ctx context.Context, p *client.Placement, r record) (Event, error) {
+	file, err := k.recordFile(p), k.checkRecords()
+	if err == nil {
 		err = userfile.Create(file, func(f *os.File) error { return json.NewEncoder(f).Encode(r) }) // It also excludes a second daemon.
 	}
 	if err != nil {
@@ -94,8 +80,11 @@ func (k *Keeper) follow(p *client.Placement, r record) Event {
 	switch {
 	case !r.Sent:
 		return event(Warning, "The wallet was asked to send %s to %s, but may not have done so. %s", coins(r.Sats), r.Address, k.byHand(p))
+	case !ends(p, r.Sats):
+		return event(Warning, "The wallet has sent %s, but the debt has outgrown the coin. Pay the rest yourself: run coffer custodian status.", coins(r.Sats))
 	case k.Now().Sub(r.Time) > patience:
-		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. %s", coins(r.Sats), r.Address, k.byHand(p))
+		return event(Warning, "The return of %s to %s has not ended the placement. If it is unconfirmed, raise its network fee. "+
+			"If it is confirmed, pay the rest that coffer custodian status shows.", coins(r.Sats), r.Address)
 	}
 	return event(Returning, "The wallet has sent %s to %s.", coins(r.Sats), r.Address)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/coffer-network/coffer/internal/custodian"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -61,10 +60,7 @@ func TestTheRecordOfAnEarlierReturnDoesNotBlockTheNextCoin(t *testing.T) {
 	s.now = s.now.Add(30 * 24 * time.Hour)
 	s.Wait(0)
 
-	k := s.keeper
-	coin := client.Payout{Pool: "btc", Amount: "5000000", To: k.Signer.ID().String()}
-	must(k.Client.Submit(t.Context(), k.Signer, must(k.Client.PreparePayout(t.Context(), address.ActionTakeCustody, k.Signer.ID(), k.Account, coin))))
-	s.Settle()
+	s.takeByHand(5_000_000)
 	if e := s.next(); e.Kind != custodian.Holding {
 		t.Errorf("about a coin that is %s, the daemon says: %s", s.placement().Phase, e.Text)
 	}
@@ -95,7 +91,7 @@ func TestAReturnThatDoesNotSufficeCausesAWarning(t *testing.T) {
 	s.Stop("", ledger.FlagHalt)
 	s.Wait(7 * 24 * time.Hour)
 	s.Pass(ledger.Proposal{Kind: ledger.ProposeLift, Flag: ledger.FlagHalt, Halt: s.View().HaltCause("")})
-	s.round(custodian.Returning, "has sent")
+	s.round(custodian.Warning, "has outgrown the coin")
 	s.Deposit(s.keeper.Account, "btc", ledger.PurposeRepay, uint64(s.paid[0]))
 	s.now = s.now.Add(61 * time.Minute)
 	s.round(custodian.Warning, "has not ended the placement")

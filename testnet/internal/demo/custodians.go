@@ -136,8 +136,12 @@ func (d *custodians) join(ctx context.Context, s *Step) error {
 	if err != nil {
 		return fmt.Errorf("take custody: %w", err)
 	}
+	bitcoin, err := d.kim.AssetNamed(ctx, btcPool)
+	if err != nil {
+		return err
+	}
 	d.keeper = &custodian.Keeper{
-		Client: d.kim.Client, Signer: d.kim.signer, Account: d.kim.account, MaxSats: placedSats,
+		Client: d.kim.Client, Signer: d.kim.signer, Bitcoin: bitcoin, Account: d.kim.account, MaxSats: placedSats,
 		Records: filepath.Join(d.Dir, "kim"), Pay: d.kim.pay, Now: time.Now,
 	}
 	if err := d.runKeeper(ctx, func(e custodian.Event) bool { return e.Placement != nil }); err != nil {

@@ -45,9 +45,8 @@ export function pendingChanges(account: Account, activities: Activity[], pools: 
   return { timely, held, before: (pool: Pool) => [...timely, ...held.filter(change => change.pool === pool.id)] }
 }
 
-/** An escrow loan that is due, or a custodian's coin that is recalled, must be repaid in full, whatever its health. */
-export const isDue = ({ escrow, placement }: Account) =>
-  escrow ? escrow.height >= escrow.dueHeight : placement?.deadline !== undefined && !placement.returnsHalted
+/** An escrow loan that is due, or a custodian in default, can be liquidated until the debt is repaid, whatever the collateral. */
+export const isDue = ({ escrow, placement }: Account) => (escrow ? escrow.height >= escrow.dueHeight : placement?.phase === 'DEFAULTED')
 
 /** The smallest number from 1 to `most` that suffices, by bisection. It is `most` if no smaller one does. */
 function smallest(most: bigint, suffices: (units: bigint) => boolean): bigint {

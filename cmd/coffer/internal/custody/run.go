@@ -38,7 +38,7 @@ network fee. The amount is the coin less 0.0005 BTC for that fee, and a surplus 
 The command is run at most once for each coin, which a file beside the wallet file records. If the
 payment does not appear, a warning tells you what to do, and is repeated hourly.
 
-Pass two or more other operators' nodes to --also. A single node could hide a recall or invent one.
+Pass all other operators' nodes to --also. A single node could fail, hide a recall or invent one.
 
 To leave, stop this command and pay what coffer custodian status shows.
 
@@ -154,7 +154,7 @@ func (d *daemon) connect(ctx context.Context) (*custodian.Keeper, error) {
 		return nil, err
 	}
 	c.KeepPayments(client.NewPayments(nil)) // The ledger itself allows only one coin.
-	k := &custodian.Keeper{Client: c, Signer: signer, Account: account, Pay: d.pay, Now: time.Now}
+	k := &custodian.Keeper{Client: c, Signer: signer, Bitcoin: asset, Account: account, Pay: d.pay, Now: time.Now}
 	if k.Others, err = session.AlsoClients(c.Pin(), d.also); err != nil {
 		return nil, err
 	}
