@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"math"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -197,10 +198,16 @@ func (s *State) ReturnsHalted() bool {
 	return s.Pools.has(placedPool) && s.stopped(placedPool) || s.quenching()
 }
 
-// excused reports whether an account is a custodian in a grace period, because custodians were told to send nothing.
-func (s *State) excused(id AccountID) bool {
-	p := s.Placements.row(id)
-	return p != nil && (s.ReturnsHalted() || s.Millis < p.Excused)
+// excusedUntil returns the end of the grace period that a custodian has for being told to send nothing, in ledger time, ms.
+func (s *State) excusedUntil(id AccountID) uint64 {
+	switch p := s.Placements.row(id); {
+	case p == nil:
+		return 0
+	case s.ReturnsHalted():
+		return math.MaxUint64
+	default:
+		return p.Excused
+	}
 }
 
 // RecallBps returns the utilization of the Bitcoin pool above which all coins are recalled.

@@ -133,11 +133,8 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 	if s.Millis < s.Delays.at(a.ID).EtherUntil || hidesEther(queued, s, a.ID) {
 		return DelayOutage, until
 	}
-	if s.excused(a.ID) {
-		return DelayOutage, until
-	}
-	if end := s.graceEnd(legs, b); s.Time() < end {
-		return DelayOutage, min(until, end*1000)
+	if end := max(s.graceEnd(legs, b)*1000, s.excusedUntil(a.ID)); s.Millis < end {
+		return DelayOutage, min(until, end)
 	}
 	return "", 0
 }

@@ -66,13 +66,16 @@ func (k *Keeper) Round(ctx context.Context) (Event, error) {
 	}
 	// Every round verifies the address, so that a problem shows before a deadline runs.
 	repay, err := k.Client.DepositAddress(ctx, k.Account, k.Bitcoin, client.Repay, k.Others...)
-	if err != nil {
-		return Event{}, fmt.Errorf("no coin can be taken or returned without a verified repay address: %w", err)
-	}
-	if a.Placement == nil {
+	f := factsOf(a)
+	switch {
+	case err != nil && a.Placement != nil && (a.Placement.Deadline != nil || f.unhealthy):
+		return Event{Placement: a.Placement}, fmt.Errorf("the coin should be returned now, but its repay address is not verified: %w", err)
+	case err != nil:
+		return Event{Placement: a.Placement}, fmt.Errorf("no coin can be taken or returned without a verified repay address: %w", err)
+	case a.Placement == nil:
 		return k.take(ctx, a)
 	}
-	e, err := k.keep(ctx, a.Placement, factsOf(a), repay.Pay())
+	e, err := k.keep(ctx, a.Placement, f, repay.Pay())
 	e.Placement = a.Placement
 	return e, err
 }

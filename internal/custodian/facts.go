@@ -35,7 +35,7 @@ func factsOf(a *client.Account) facts {
 // ends reports whether a payment ends a placement, which the ledger allows with a rest of the debt. It stays somewhat below
 // the ledger's 5%, because interest continues.
 func ends(p *client.Placement, sats int64) bool {
-	return number(p.Owed)-sats < max(FeeReserveSats, number(p.Amount)/25)
+	return number(p.Owed)-sats < max(FeeReserveSats, number(p.Owed)/25)
 }
 
 // confirmedAccount returns the answer of a node whose facts the others confirm, so that no single node is needed.

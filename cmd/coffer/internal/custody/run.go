@@ -39,6 +39,7 @@ The command is run at most once for each coin, which a file beside the wallet fi
 payment does not appear, a warning tells you what to do, and is repeated hourly.
 
 Pass all other operators' nodes to --also. A single node could fail, hide a recall or invent one.
+The node in --api is still needed to start, and to take a coin.
 
 To leave, stop this command and pay what coffer custodian status shows.
 
@@ -57,9 +58,10 @@ type daemon struct {
 	every                time.Duration
 	once                 bool
 
-	keeper *custodian.Keeper // nil until a node has answered
-	last   string            // the text that was printed last
-	saidAt time.Time
+	keeper   *custodian.Keeper // nil until a node has answered
+	unpinned bool              // the cluster has new keys, so the pin is read again until the operator has accepted them
+	last     string            // the text that was printed last
+	saidAt   time.Time
 }
 
 func newRunCmd() *cobra.Command {
@@ -109,7 +111,7 @@ func (d *daemon) run() error {
 		case err != nil && (d.once || d.keeper == nil && !client.Retryable(err)):
 			return err
 		case err != nil:
-			e = custodian.Event{Kind: "error", Text: err.Error()}
+			e.Kind, e.Text = "error", err.Error()
 		}
 		d.say(e)
 		if d.once && e.Kind == custodian.Warning {
@@ -124,15 +126,27 @@ func (d *daemon) run() error {
 	}
 }
 
-func (d *daemon) round() (_ custodian.Event, err error) {
-	ctx, cancel := d.StartTimeout()
-	defer cancel()
-	if d.keeper == nil {
-		if d.keeper, err = d.connect(ctx); err != nil {
+func (d *daemon) round() (custodian.Event, error) {
+	if d.keeper == nil || d.unpinned {
+		if err := d.reconnect(); d.keeper == nil { // An earlier connection can go on without the first node.
 			return custodian.Event{}, err
 		}
 	}
-	return d.keeper.Round(ctx)
+	ctx, cancel := d.StartTimeout()
+	defer cancel()
+	e, err := d.keeper.Round(ctx)
+	d.unpinned = errors.Is(err, client.ErrKeysUnconfirmed)
+	return e, err
+}
+
+func (d *daemon) reconnect() error {
+	ctx, cancel := d.StartTimeout()
+	defer cancel()
+	k, err := d.connect(ctx)
+	if err == nil {
+		d.keeper = k
+	}
+	return err
 }
 
 func (d *daemon) connect(ctx context.Context) (*custodian.Keeper, error) {
