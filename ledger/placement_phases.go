@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"math"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -204,7 +203,7 @@ func (s *State) excusedUntil(id AccountID) uint64 {
 	case p == nil:
 		return 0
 	case s.ReturnsHalted():
-		return math.MaxUint64
+		return s.Millis + MaxDelayMillis // No delay lasts longer.
 	default:
 		return p.Excused
 	}
