@@ -113,7 +113,11 @@ func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fi
 		if !owed && Has(&w.s.Escrows, id) {
 			return
 		}
-		if most = AddCapped(most, w.usd(pool, amount)); certain {
+		value := w.usd(pool, amount)
+		if l := LendingOf(w.s).EmptyLeg(pool, lending.AsClosed); owed { // They cover that debt at par, also a stablecoin above its peg.
+			value = value.Max(Must(l.DebtValue(amount)))
+		}
+		if most = AddCapped(most, value); certain {
 			least = AddCapped(least, w.usd(pool, amount))
 		}
 	}
