@@ -356,7 +356,8 @@ func (w *wholeWorld) fallGradually() {
 	w.pass(600_000)
 	usual := w.prices[l.collateral]
 	defer func() { w.prices[l.collateral] = usual }()
-	if w.unhealthy(l.borrower) || w.s.Params.DeviationBps > 500 || !w.reliablePrices() {
+	deviation := w.s.Params.DeviationBps // With a lower limit, each round of the fall would be a suspect jump.
+	if w.unhealthy(l.borrower) || deviation < 100 || deviation > 500 || !w.reliablePrices() {
 		return
 	}
 	if l.scalePrice(500); l.seize(l.collateral) == OK {
