@@ -43,6 +43,7 @@ func TestACustodianAtTheCommandLine(t *testing.T) {
 	}
 	c.Deposit(c.account, "btc", ledger.PurposeRepay, uint64(must(status.Send.Int64())))
 	c.prints("custodian status", "holds no coin")
+	c.prints("history", "being sent; the", "kept; the", "recalled; the", "ended; the")
 }
 
 func stdoutOf(stdout, _ string) string { return stdout }

@@ -214,6 +214,8 @@ func what(x client.HistoryRow) (name, why string) {
 		return "token return fee", x.Note
 	case x.Kind == ledger.EventEscrowClosed, x.Kind == ledger.EventEscrowExpired:
 		return view.EventLabel(x.Kind), view.EscrowEndings.Of(x.Note)
+	case x.Kind == ledger.EventPlacement:
+		return "custody", view.PlacementChange(x.Note)
 	case x.Kind == ledger.EventReturnEnded:
 		return view.EventLabel(x.Kind), view.ReturnResults.Of(x.Note)
 	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -10,6 +11,13 @@ import (
 
 var placementPhases = Labels{
 	client.PlacementSending: "being sent", client.PlacementKept: "kept", client.PlacementDue: "recalled", client.PlacementDefaulted: "in default",
+	"ENDED": "ended",
+}
+
+// PlacementChange explains the note of a placement's event.
+func PlacementChange(note string) string {
+	phase, _, _ := strings.Cut(note, " ")
+	return placementPhases.Of(phase) + "; the amount is the debt"
 }
 
 // PlacementRows shows a custodian's coin and its state.
