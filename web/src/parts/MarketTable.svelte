@@ -31,7 +31,7 @@ const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
       <tr>
         <th>Asset</th>
         {#if onsupply}
-          <th class="n">Total supplied</th>
+          <th class="n total">Total supplied</th>
           <th class="n desk">Available to withdraw</th>
         {:else}
           <th class="n desk">Price</th>
@@ -56,7 +56,7 @@ const blocked = (p: Pool) => p.blocks.find(b => b.operation === 'borrow')
             {/if}
           </th>
           {#if onsupply}
-            <td class="n">{rough(supplied(p.supplied, p), p)}<small>{worth([p], x => x.supplied)}</small></td>
+            <td class="n total">{rough(supplied(p.supplied, p), p)}<small>{worth([p], x => x.supplied)}</small></td>
             <td class="n desk">{rough(p.cash, p)}<small>{worth([p], x => x.cash)}</small></td>
           {:else}
             <td class={['n desk', { old: p.price?.stale }]}>
@@ -97,5 +97,11 @@ a {
 }
 a :global(b) {
   text-decoration: underline;
+}
+/* The smallest phones have no room for a fourth column. */
+@media (max-width: 23rem) {
+  .total {
+    display: none;
+  }
 }
 </style>
