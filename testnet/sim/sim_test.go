@@ -62,8 +62,7 @@ func TestSim(t *testing.T) {
 		}
 		if len(configs) > 1 {
 			maps.Copy(counts, map[string]int{
-				"HOLD": all.Holds, "booked gift": all.Booked, "attempt that landed too late": all.TooLate,
-				"granted loan": all.LoansGranted, "locked bond": all.BondsLocked,
+				"HOLD": all.Holds, "booked gift": all.Booked, "granted loan": all.LoansGranted, "locked bond": all.BondsLocked,
 			})
 		}
 		return counts

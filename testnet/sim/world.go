@@ -61,6 +61,9 @@ func (w *world) turn(s *sim) {
 		s.eth.SetFees(uint64(s.between(gwei, 2*gwei)), uint64(s.between(gwei, 2*gwei)))
 	}
 	w.congest(s)
+	if s.rest && s.step%100 == 0 {
+		w.replaceMissingCoins(s)
+	}
 	if w.funded && s.trouble(max(2, s.cfg.votes/4)) {
 		w.give(s)
 	}
@@ -84,6 +87,19 @@ func (w *world) turn(s *sim) {
 	}
 	if moved {
 		s.auditChains()
+	}
+}
+
+// replaceMissingCoins supplies what a payout lacks after a reorganization has reversed one of its inputs. If its pool
+// has no other coins, the payout waits for the next deposit, and clients make none in the calm steps.
+func (w *world) replaceMissingCoins(s *sim) {
+	v := s.reference
+	for id := range v.Live.All() {
+		b, _ := v.Batches.Get(id)
+		if p, _ := v.Pools.Get(b.Chain); !v.Holds(b) && !p.Missing.IsZero() {
+			missing, _ := p.Missing.Uint64()
+			s.deposit(v, s.clients[0], b.Chain, ledger.PurposeSupply, missing+minSats)
+		}
 	}
 }
 
