@@ -17,16 +17,17 @@ func depositCoins(c *Cluster, id AccountID, n int, sats string) {
 	c.Mine(Bitcoin, 12)
 }
 
-// passHour advances the ledger by an hour, and plans at the given fee rate.
+// passHour advances the ledger by an hour, and plans at the given fee rate. It jumps, because an hour of clock
+// attestations would use up the entries that the differential test takes from a test.
 func passHour(c *Cluster, rate uint64) {
-	c.Tick(3_600_000)
+	c.Later(3_600_000)
 	c.FeeRate(Bitcoin, rate, 0)
 	c.Refresh()
 	c.Tick(1000)
 }
 
 func TestDustDoesNotBlockConsolidation(t *testing.T) {
-	for _, dust := range []int{0, 100} {
+	for _, dust := range []int{100, 0} {
 		t.Run(fmt.Sprint(dust), func(t *testing.T) {
 			c, w := Running(t, modelMaxRate), BTCWallet(2)
 			depositCoins(c, c.Open(w), 150, "1000000")
@@ -50,7 +51,7 @@ func TestDustDoesNotBlockConsolidation(t *testing.T) {
 
 // A stranger keeps both large coins busy. Small coins must not cost an older payout its place in the queue.
 func TestSmallCoinsDoNotStarveAPayout(t *testing.T) {
-	for _, small := range []int{0, 40} {
+	for _, small := range []int{40, 0} {
 		t.Run(fmt.Sprint(small), func(t *testing.T) {
 			c, w, stranger := Running(t, modelMaxRate), BTCWallet(2), BTCWallet(3)
 			id := c.Open(stranger)
