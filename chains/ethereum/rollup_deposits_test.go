@@ -65,9 +65,6 @@ func TestRollupKeepsUpWithDustInEveryBlock(t *testing.T) {
 }
 
 func TestRollupLimitsItsEvents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a million events are too slow under the race detector")
-	}
 	f := newFollower(t, address.KindOP, 1)
 	s, err := f.chain.rollup.load(nil)
 	if err != nil {
