@@ -119,7 +119,7 @@ flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 				n.Stop()
 				fmt.Fprintf(cmd.ErrOrStderr(), "The testnet has stopped. Resume it with: coffer testnet --dir %s\n", n.Dir)
 			}()
-			var printed error // Each result is encoded by its own type, from which node/released reads the JSON fields.
+			var printed error
 			switch demo {
 			case "":
 				n.Describe(say)
