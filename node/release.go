@@ -14,7 +14,7 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.6.0"
+const Version = "0.7.0"
 
 // Release describes a node's program. The node reports it to operators, and to its peers on each connection.
 type Release struct {

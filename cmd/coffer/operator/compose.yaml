@@ -16,7 +16,7 @@ x-common: &common
 services:
   coffer:
     <<: *common
-    image: coffer:0.6.0
+    image: coffer:0.7.0
     # Load the image from a release that you have verified. Never run a registry's image of this name.
     pull_policy: never
     command: [node, start, --dir, /var/lib/coffer, --passphrase-file, /run/secrets/passphrase]

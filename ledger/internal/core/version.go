@@ -12,14 +12,15 @@ import "fmt"
 //	3  what release 67cac61 computes; CHANGELOG.md lists what it changes
 //	4  what release 691cf33 computes: the features below
 //	5  what release a5c0c91 computes: the features below
-//	6  open until a release contains it
+//	6  what release 855e45a computes: the features below
+//	7  open until a release contains it
 //
 // Code that changes any of these results must check a Feature with Has. An attempt keeps the version
 // that planned it until it is final, so code that decodes or settles it must not check the current
 // version. New fields of the state are omitted from the encoding while they are unused.
 const (
 	FirstRules  uint64 = 1
-	NewestRules uint64 = 6 // the newest version that this program supports; new clusters begin with it
+	NewestRules uint64 = 7 // the newest version that this program supports; new clusters begin with it
 )
 
 // Feature is a named change of the ledger's results. Its value is the first protocol version that

@@ -320,7 +320,7 @@ cluster.
 
 --no withdraws your vote. If the upgrade is already decided but not yet in effect, --no votes to
 cancel it.`,
-		Example: "  coffer vote rules 6 --dir ./n1\n  coffer vote rules 6 --no --text 'a fault was found' --dir ./n1",
+		Example: "  coffer vote rules 7 --dir ./n1\n  coffer vote rules 7 --no --text 'a fault was found' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
