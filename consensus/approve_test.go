@@ -142,7 +142,7 @@ func (c *cluster) onOneChain(m *member) {
 			c.t.Errorf("member %d approved %d after %d", m.n, a.Height, last.Height)
 		}
 		if last.Height != 0 {
-			if err := m.Descends(last.Height, last.Head, a.Height); err != nil {
+			if err := m.descends(last.Height, last.Head, a.Height); err != nil {
 				c.t.Errorf("member %d: %v", m.n, err)
 			}
 		}

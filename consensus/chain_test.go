@@ -136,3 +136,9 @@ func TestChainReplay(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// descends recomputes every link from a head to the head at a later height.
+func (c *Consensus) descends(from uint64, head ledger.Hash, to uint64) error {
+	_, err := c.chain.descend(from, head, to)
+	return err
+}

@@ -460,15 +460,6 @@ func (c *cluster) linked(a, b *member) bool {
 	return b.up() && (a == b || !a.cut.Load() && !b.cut.Load())
 }
 
-// severalOf is how many commands share a request.
-func severalOf(b []byte) int {
-	var r request
-	if ledger.Unmarshal(b, &r) != nil {
-		return 0
-	}
-	return len(r.Txs)
-}
-
 func (w wire) Forward(ctx context.Context, leader ledger.MemberID, request []byte) ([]byte, error) {
 	if w.m.far.Load() {
 		time.Sleep(time.Millisecond)
@@ -485,12 +476,7 @@ func (w wire) Forward(ctx context.Context, leader ledger.MemberID, request []byt
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	var b []byte
-	if several := severalOf(request); several > 1 && to.old.Load() {
-		b = replyOf(Receipt{}, ErrRefused) // it does not know the field
-	} else {
-		b = live.HandleForward(ctx, w.m.id, request)
-	}
+	b := live.HandleForward(ctx, w.m.id, request)
 	w.m.asked.Add(1)
 	w.m.mu.Lock()
 	defer w.m.mu.Unlock()
@@ -764,7 +750,7 @@ func (c *cluster) agree(height uint64, ms ...*member) {
 		if err = errors.Join(err, err1); err != nil || got != want {
 			c.t.Fatalf("member %d: head %s at height %d, member %d: %s (%v)", m.n, got, height, ms[0].n, want, err)
 		}
-		if err := m.Descends(0, c.id, height); err != nil {
+		if err := m.descends(0, c.id, height); err != nil {
 			c.t.Fatalf("member %d: %v", m.n, err)
 		}
 	}

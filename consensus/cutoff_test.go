@@ -79,7 +79,7 @@ func TestOldHeadersGo(t *testing.T) {
 		if _, err := l.Head(20); !errors.Is(err, ErrNotKept) {
 			t.Errorf("an old head: %v", err)
 		}
-		if err := l.Descends(promised, late.keys.promised(t).Head, 600); !errors.Is(err, ErrNotKept) {
+		if err := l.descends(promised, late.keys.promised(t).Head, 600); !errors.Is(err, ErrNotKept) {
 			t.Errorf("a proof from an old height: %v", err)
 		}
 

@@ -168,7 +168,7 @@ func TestOnDiskAndSockets(t *testing.T) {
 	}
 	d.start(f, listen(t, d.addr[f.id]))
 	d.agree(90, d.members...)
-	if err := f.Descends(promise.Height, promise.Head, 90); err != nil {
+	if err := f.descends(promise.Height, promise.Head, 90); err != nil {
 		t.Error(err)
 	}
 	for i := range toyRoots { // to the next root: f's state came from another

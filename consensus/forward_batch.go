@@ -15,7 +15,6 @@ const (
 	errandTime = 30 * time.Second // timeout of one request; callers may leave earlier
 	errandSlow = time.Second      // A slower request stops counting, because a leader may withhold its reply.
 	maxCarried = 256              // commands that share a request
-	tryAgain   = 10 * time.Minute // when to retry batching with a leader that rejected it
 )
 
 // together batches clients' commands for each leader. With one request per command, a busy follower spent as much on
@@ -30,7 +29,6 @@ type together struct {
 type errands struct {
 	running int
 	waiting []*carried
-	alone   time.Time // Until then, the leader runs an older release and gets one command per request.
 }
 
 // carried is a command in transit, with its reply.
@@ -82,7 +80,7 @@ func (c *Consensus) run(leader ledger.MemberID, e *errands) {
 			return
 		}
 		slow := time.AfterFunc(errandSlow, func() { c.spawn(func() { c.run(leader, e) }) })
-		c.send(leader, e, xs)
+		c.send(leader, xs)
 		for _, x := range xs {
 			close(x.done)
 		}
@@ -99,7 +97,7 @@ func (t *together) next(e *errands) []*carried {
 	defer t.mu.Unlock()
 	n, size := 0, 0
 	for _, x := range e.waiting {
-		if size += perCommand + len(x.tx); n > 0 && (time.Now().Before(e.alone) || n == maxCarried || size > MaxCommand) {
+		if size += perCommand + len(x.tx); n > 0 && (n == maxCarried || size > MaxCommand) {
 			break
 		}
 		n++
@@ -113,34 +111,23 @@ func (t *together) next(e *errands) []*carried {
 	return xs
 }
 
-func (c *Consensus) send(leader ledger.MemberID, e *errands, xs []*carried) {
+// send forwards commands in one request, and gives each its reply.
+func (c *Consensus) send(leader ledger.MemberID, xs []*carried) {
 	ctx, cancel := context.WithTimeout(c.ctx, errandTime)
 	defer cancel()
+	req := request{Op: opSubmit, Tx: xs[0].tx}
 	if len(xs) > 1 {
-		txs := make([][]byte, len(xs))
-		for i, x := range xs {
-			txs[i] = x.tx
+		req = request{Op: opSubmitAll}
+		for _, x := range xs {
+			req.Txs = append(req.Txs, x.tx)
 		}
-		b, err := c.cfg.Forwarder.Forward(ctx, leader, ledger.Marshal(request{Op: opSubmitAll, Txs: txs}))
-		var replies [][]byte
-		if err != nil || ledger.Unmarshal(b, &replies) == nil && len(replies) == len(xs) {
-			for i, x := range xs {
-				if x.err = err; err == nil {
-					x.reply = replies[i]
-				}
-			}
-			return
-		}
-		// An older release rejects the whole request, and has ordered none of its commands.
-		c.together.mu.Lock()
-		e.alone = time.Now().Add(tryAgain)
-		c.together.mu.Unlock()
 	}
-	var wg sync.WaitGroup
-	for _, x := range xs {
-		wg.Go(func() {
-			x.reply, x.err = c.cfg.Forwarder.Forward(ctx, leader, ledger.Marshal(request{Op: opSubmit, Tx: x.tx}))
-		})
+	b, err := c.cfg.Forwarder.Forward(ctx, leader, ledger.Marshal(req))
+	var replies [][]byte
+	if len(xs) == 1 || ledger.Unmarshal(b, &replies) != nil || len(replies) != len(xs) {
+		replies = slices.Repeat([][]byte{b}, len(xs)) // A leader rejects a whole request with a single reply.
 	}
-	wg.Wait()
+	for i, x := range xs {
+		x.reply, x.err = replies[i], err
+	}
 }

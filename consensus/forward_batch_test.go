@@ -11,38 +11,32 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Concurrent commands of a follower's clients share requests to the leader, and each client gets its own result. A
-// leader of an older release gets them one by one.
+// Concurrent commands of a follower's clients share requests to the leader, and each client gets its own result.
 func TestCommandsTravelTogether(t *testing.T) {
-	for name, old := range map[string]bool{"today's leader": false, "an older leader": true} {
-		t.Run(name, func(t *testing.T) {
-			virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
-				c.start(c.members...)
-				f := c.follower()
-				c.leader().old.Store(old)
-				f.far.Store(true)
-				const n = 60
-				var wg sync.WaitGroup
-				for i := range n {
-					wg.Go(func() {
-						text := fmt.Sprintf("c %d", i)
-						if i%3 == 0 {
-							text = "bad " + text
-						}
-						r := c.submit(f, text)
-						if h, err := f.Header(r.Height); err != nil || h.Command != hashOf(text) || (r.Code == "OK") == (i%3 == 0) {
-							t.Errorf("%s: %+v, %v", text, r, err)
-						}
-					})
+	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
+		c.start(c.members...)
+		f := c.follower()
+		f.far.Store(true)
+		const n = 60
+		var wg sync.WaitGroup
+		for i := range n {
+			wg.Go(func() {
+				text := fmt.Sprintf("c %d", i)
+				if i%3 == 0 {
+					text = "bad " + text
 				}
-				wg.Wait()
-				c.agree(n, c.members...)
-				if asked := f.asked.Load(); !old && asked > n/4 || old && asked < n {
-					t.Errorf("%d commands in %d requests", n, asked)
+				r := c.submit(f, text)
+				if h, err := f.Header(r.Height); err != nil || h.Command != hashOf(text) || (r.Code == "OK") == (i%3 == 0) {
+					t.Errorf("%s: %+v, %v", text, r, err)
 				}
 			})
-		})
-	}
+		}
+		wg.Wait()
+		c.agree(n, c.members...)
+		if asked := f.asked.Load(); asked > n/4 {
+			t.Errorf("%d commands in %d requests", n, asked)
+		}
+	})
 }
 
 // A leader that withholds one command delays the others by at most a second.

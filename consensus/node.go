@@ -505,15 +505,6 @@ func (c *Consensus) Header(height uint64) (ledger.Header, error) { return c.chai
 // Head returns the head at height; at 0 it is the genesis hash.
 func (c *Consensus) Head(height uint64) (ledger.Hash, error) { return c.chain.headAt(height) }
 
-// Descends proves that the head at height to descends from head at height from,
-// recomputing every link between them.
-//
-// Deprecated: Nodes do not use it. Compare the results of Head, or verify those of Header.
-func (c *Consensus) Descends(from uint64, head ledger.Hash, to uint64) error {
-	_, err := c.chain.descend(from, head, to)
-	return err
-}
-
 // Leader names the member that orders commands now, as far as this node knows.
 func (c *Consensus) Leader() (ledger.MemberID, bool) {
 	_, id := c.raft.LeaderWithID()

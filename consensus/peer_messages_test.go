@@ -92,12 +92,12 @@ func TestOneMemberCannotFillTheClientsQueue(t *testing.T) {
 	}
 }
 
-// A leader poses as an older release, which gets one command in each request, and answers slowly.
+// A leader answers slowly, and the callers leave meanwhile.
 func TestAbandonedCommandsDoNotPileUp(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
 		l, f := c.leader(), c.follower()
-		e := &errands{alone: time.Now().Add(tryAgain)}
+		e := &errands{}
 		f.together.to[l.id] = e
 		defer l.app.hold()()
 		for i := range 2 * maxForwarding {

@@ -53,7 +53,7 @@ func TestLogFetchedAgain(t *testing.T) {
 		}
 		c.start(l)
 		c.agree(at, c.members...)
-		if err := f.Descends(promise.Height, promise.Head, at); err != nil {
+		if err := f.descends(promise.Height, promise.Head, at); err != nil {
 			t.Error(err)
 		}
 		if !f.Status().Again {

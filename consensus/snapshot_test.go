@@ -94,7 +94,7 @@ func TestInstallSnapshot(t *testing.T) {
 		if installed < 50 {
 			t.Fatalf("caught up without a snapshot, newest is at %d", installed)
 		}
-		if err := f.Descends(promise.Height, promise.Head, 81); err != nil {
+		if err := f.descends(promise.Height, promise.Head, 81); err != nil {
 			t.Errorf("installed chain and promise: %v", err)
 		}
 		// The installed headers are on disk too.

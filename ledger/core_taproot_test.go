@@ -185,7 +185,7 @@ func TestVoteBringsTaproot(t *testing.T) {
 		t.Errorf("voted once more: %s", code)
 	}
 	bothKinds(c, id)
-	if c.State.Addressless(id, Bitcoin) {
+	if awaitsAddresses(c.State, id, Bitcoin) {
 		t.Error("the account waits for addresses that it has")
 	}
 

@@ -38,7 +38,6 @@
 //	tables.go             read-only wrappers of the tables
 //	tables_generated.go   the generated part of those wrappers
 //	exports.go            exported names that are implemented in the packages below
-//	deprecated.go         exported names that remain for compatibility
 //	stress_exports.go     execution without hashes, for simulations
 //	testhook.go           access to internals for tests
 //	apply.go              Execute, Apply, rollback and the state root

@@ -177,15 +177,6 @@ func (x *execution) addressAccounts() {
 	s.Added = &added
 }
 
-// Addressless reports whether an account still waits for its addresses on a chain.
-//
-// Deprecated: Use AddressesOf, which returns the addresses that the account already has.
-func (s *State) Addressless(id AccountID, chain string) bool {
-	return s.Added != nil && slices.ContainsFunc(s.Added.Unaddressed, func(u Unaddressed) bool {
-		return u.Chain == chain && strings.Compare(u.From, id) <= 0
-	})
-}
-
 // checkAdded verifies that everything that votes have listed exists exactly once.
 func (s *State) checkAdded() error {
 	for i := 1; i < len(s.Chains); i++ {

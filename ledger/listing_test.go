@@ -80,8 +80,8 @@ func TestChainByVote(t *testing.T) {
 	count := func() (n int) {
 		for _, id := range ids {
 			w, ok := c.State.AddressOf(id, ICP, PurposeSupply)
-			if ok != !c.State.Addressless(id, ICP) || ok && w.Account != id {
-				t.Fatalf("account %s: address %v, said to wait %v", id, ok, c.State.Addressless(id, ICP))
+			if ok != !awaitsAddresses(c.State, id, ICP) || ok && w.Account != id {
+				t.Fatalf("account %s: address %v, said to wait %v", id, ok, awaitsAddresses(c.State, id, ICP))
 			}
 			if ok {
 				n++
@@ -361,4 +361,9 @@ func TestChainsThatMoveNoWalletsCanBeListed(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// awaitsAddresses reports whether the walk that creates a chain's addresses has yet to reach an account.
+func awaitsAddresses(s *State, id AccountID, chain string) bool {
+	return s.Added != nil && slices.ContainsFunc(s.Added.Unaddressed, func(u Unaddressed) bool { return u.Chain == chain && u.From <= id })
 }

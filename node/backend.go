@@ -193,7 +193,6 @@ func (n *backend) Status() api.NodeStatus {
 	reads := n.observer.Status()
 	for _, c := range v.Chains {
 		if cs, ok := reads[c.Name]; ok {
-			cs.Chain = c.Name //nolint:staticcheck // Programs of release 0.1.0 read it.
 			st.Chains = append(st.Chains, cs)
 			if cs.Failing != "" {
 				st.NotReady = append(st.NotReady, "chain "+c.Name+": "+cs.Failing)

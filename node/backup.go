@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -113,9 +112,6 @@ func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity)
 // backupWithin bounds how long the command waits for the node.
 const backupWithin = time.Minute
 
-// ErrRunning means that the node is running, and its release cannot make its own backup.
-var ErrRunning = errors.New("backup: the node is running: stop it first")
-
 // runs reports whether a node runs in dir.
 func runs(dir string) bool {
 	c, err := localsocket.Dial(context.Background(), filepath.Join(dir, client.ControlSocket))
@@ -143,9 +139,6 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	ctx, cancel := context.WithTimeout(context.Background(), backupWithin)
 	defer cancel()
 	if err := client.NewControl(dir).Backup(ctx, recipient, hex.EncodeToString(proof)); err != nil {
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == 404 {
-			return h, ErrRunning
-		}
 		return h, fmt.Errorf("backup: the running node returned an error: %w", err)
 	}
 	sealed := filepath.Join(dir, keeping.SealedFile)
@@ -170,7 +163,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	if err := keybackup.WriteNewFile(path, out); err != nil {
 		return h, err
 	}
-	if err := giveOrder(ctx, dir, "/backed-up", new(struct{})); err != nil && !errors.Is(err, errOldNode) {
+	if err := giveOrder(ctx, dir, "/backed-up", new(struct{})); err != nil {
 		return h, fmt.Errorf("backup: the file was written, but the node could not be notified: %w", err)
 	}
 	return h, nil

@@ -86,15 +86,4 @@ func TestBackupOfARunningNode(t *testing.T) {
 		t.Errorf("left behind: %v", err)
 	}
 	stop()
-
-	// A node of an older release cannot make one, and the command reports that at once.
-	stop = serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"status":404,"code":"UNKNOWN_PATH","retryable":false}`)
-	}))
-	defer stop()
-	if _, err := Backup(dir, file+"2", []byte("p"), to); !errors.Is(err, ErrRunning) {
-		t.Errorf("an older node runs: %v", err)
-	}
 }

@@ -62,9 +62,6 @@ type refusedOrder struct {
 	Why string `json:"why"`
 }
 
-// errOldNode means that the running node is an older release than the command.
-var errOldNode = errors.New("the running node is an older release that does not support this command: restart it with the current binary")
-
 // maxAnswer bounds the size of the response to an order.
 const maxAnswer = 1 << 20
 
@@ -90,11 +87,8 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 	if err != nil {
 		return err
 	}
-	switch a.StatusCode {
-	case http.StatusOK:
+	if a.StatusCode == http.StatusOK {
 		return json.Unmarshal(b, out)
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return errOldNode
 	}
 	var no refusedOrder
 	if err := json.Unmarshal(b, &no); err != nil || no.Why == "" {

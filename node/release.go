@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -18,7 +17,7 @@ const Version = "0.7.0"
 
 // Release describes a node's program. The node reports it to operators, and to its peers on each connection.
 type Release struct {
-	Version string // empty for a program that reports none, such as 6dae4d2
+	Version string
 	Commit  string // empty if built without version control information
 	Rules   uint64 // the newest protocol version that it supports
 }
@@ -63,9 +62,9 @@ func (r Release) agent() string {
 	return s
 }
 
-// parseAgent parses a peer's user agent. A peer that names no protocol version supports only the first.
+// parseAgent parses a peer's user agent. A peer that names no protocol version supports none.
 func parseAgent(agent string) Release {
-	r := Release{Rules: ledger.FirstRules}
+	var r Release
 	for i, word := range strings.Fields(agent[:min(len(agent), 256)]) {
 		name, value, _ := strings.Cut(word, "/")
 		switch {
@@ -120,7 +119,7 @@ func (ps programs) all(v *ledger.State) []client.Program {
 	for _, m := range slices.Concat(v.Epoch().Members, v.Followers()) {
 		p := client.Program{Name: m.Name}
 		if r, ok := ps.of(m.ID); ok {
-			p.Release, p.Commit, p.Rules = cmp.Or(r.Version, "before 0.2.0"), r.Commit, r.Rules
+			p.Release, p.Commit, p.Rules = r.Version, r.Commit, r.Rules
 		}
 		out = append(out, p)
 	}

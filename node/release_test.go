@@ -7,13 +7,13 @@ import (
 
 func TestReleaseOfAPeer(t *testing.T) {
 	for agent, want := range map[string]Release{
-		"":                                  {Rules: 1},
-		"coffer":                            {Rules: 1}, // 6dae4d2
+		"":                                  {},
+		"coffer":                            {},
 		"coffer/0.3.0 rules/3 commit/ab12":  {"0.3.0", "ab12", 3},
-		"coffer/0.3.0 rules/x":              {"0.3.0", "", 1},
-		"coffer/0.3.0 rules/99999999999999": {"0.3.0", "", 1},
+		"coffer/0.3.0 rules/x":              {"0.3.0", "", 0},
+		"coffer/0.3.0 rules/99999999999999": {"0.3.0", "", 0},
 		"other/1 rules/2":                   {"", "", 2},
-		"coffer/\x1b[31m\u202e":             {"[31m", "", 1},
+		"coffer/\x1b[31m\u202e":             {"[31m", "", 0},
 	} {
 		if got := parseAgent(agent); got != want {
 			t.Errorf("%q is read as %+v, want %+v", agent, got, want)

@@ -128,17 +128,6 @@ func ICPPrincipalOf(pub []byte) ([]byte, error) {
 	return selfPrincipal(ICPKey(pub)), nil
 }
 
-// ICPAccountAt returns a subaccount of the principal of an Ed25519 key.
-//
-// Deprecated: Use ICPPrincipalOf and ICPAccountOf.
-func ICPAccountAt(pub []byte, subaccount [32]byte) (ICPAccount, error) {
-	owner, err := ICPPrincipalOf(pub)
-	if err != nil {
-		return ICPAccount{}, err
-	}
-	return ICPAccountOf(owner, subaccount), nil
-}
-
 // ICPKey is an Ed25519 key in DER, as requests carry it.
 func ICPKey(pub []byte) []byte {
 	der, err := hex.DecodeString(derEd25519)

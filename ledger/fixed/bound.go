@@ -60,14 +60,6 @@ func (a Bound) MulDown(b Bound) Bound {
 	return p
 }
 
-// MulUp is at least a·b.
-//
-// Deprecated: The ledger does not use it, and it has no replacement.
-func (a Bound) MulUp(b Bound) Bound {
-	p, exact := a.mul(b)
-	return p.up(exact)
-}
-
 func (a Bound) mul(b Bound) (p Bound, exact bool) {
 	if a.IsZero() || b.IsZero() {
 		return Bound{}, true

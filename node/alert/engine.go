@@ -59,11 +59,6 @@ type Config struct {
 	Count   func(kind, outcome string) // "sent", "failed", "dropped"; nil: nobody counts
 	Live    func(*ledger.State) bool   // this is the state of now, and not one that a log is replayed through; nil: always
 
-	// Genesis supplies the assets if Listing has none.
-	//
-	// Deprecated: Set Listing, which can include the assets listed later.
-	Genesis ledger.Genesis
-
 	pause time.Duration // before the second try; tests make it short
 	look  time.Duration
 	now   func() time.Time
@@ -87,9 +82,6 @@ type watch struct {
 
 // New compiles the rules.
 func New(cfg Config) (*Engine, error) {
-	if len(cfg.Listing.Assets) == 0 {
-		cfg.Listing = cfg.Genesis.Listing()
-	}
 	if err := Validate(cfg.Rules, cfg.Listing); err != nil {
 		return nil, err
 	}

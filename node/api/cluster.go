@@ -156,7 +156,7 @@ func (v view) chains(st NodeStatus, local []ChainStatus) []client.Chain {
 			x.Floats = map[string]string{address.RolePool: strconv.FormatUint(v.Two.Float, 10)}
 		}
 		for _, l := range local {
-			if l.Name == c.Name || l.Chain == c.Name { //nolint:staticcheck // Programs of release 0.1.0 set it.
+			if l.Name == c.Name {
 				l.Name, l.Read = "", l.Read.UTC() // it stands beside its chain
 				x.Local = &l
 			}

@@ -189,7 +189,7 @@ func TestWatchGoesOnWhereANodeDies(t *testing.T) {
 	var want []uint64
 	rs, _, _ := other.History().After(1, 1<<20)
 	for _, r := range rs {
-		keep := r.Touches(id)
+		keep := r.Account == id || slices.ContainsFunc(r.Entries, func(e history.Entry) bool { return e.Event.Account == id })
 		for _, e := range r.Entries {
 			keep = keep || e.Event.Name == "price"
 		}

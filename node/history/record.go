@@ -139,20 +139,6 @@ func (r Record) empty() bool {
 	return len(r.Entries) == 0 && len(r.Markets) == 0 && r.Request == ledger.Hash{}
 }
 
-// Touches reports whether a record concerns an account.
-//
-// Deprecated: Look up the records of an account with the key ByAccount.
-func (r Record) Touches(account ledger.AccountID) bool {
-	return r.Account == account || slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account })
-}
-
-// Concerns reports whether an entry concerns an outflow.
-//
-// Deprecated: Look up the records of a payout with the key ByOutflow.
-func (e Entry) Concerns(outflow uint64) bool {
-	return e.Event.Outflow == outflow || slices.Contains(e.Outflows, outflow)
-}
-
 // Key is what records are found by.
 type Key string
 

@@ -21,7 +21,7 @@ func TestStatementReadsEveryRecordOnce(t *testing.T) {
 	for _, below := range []uint64{0, 1500} {
 		var got, want []uint64
 		for h := uint64(last); h > 0; h-- {
-			if rec(h).Touches(account(1)) && (below == 0 || h < below) {
+			if touches(rec(h), account(1)) && (below == 0 || h < below) {
 				want = append(want, h)
 			}
 		}
@@ -49,4 +49,8 @@ func TestStatementReadsEveryRecordOnce(t *testing.T) {
 	if !errors.Is(err, context.Canceled) || steps != 1 {
 		t.Errorf("after the caller left: %d steps, %v", steps, err)
 	}
+}
+
+func touches(r Record, id ledger.AccountID) bool {
+	return r.Account == id || slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == id })
 }

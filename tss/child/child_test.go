@@ -72,16 +72,10 @@ func underUnit(file string) error {
 		return err
 	}
 	defer c.Kill()
-	if err := c.Nice(); err != nil && !errors.Is(err, child.ErrConfined) {
+	if err := c.Send([]byte("report")); err != nil {
 		return err
 	}
-	if err := c.Send([]byte("yield")); err != nil {
-		return err
-	}
-	b, err := c.Recv()
-	if want := strconv.Itoa(max(1, runtime.NumCPU()/2)); err == nil && string(b) != want {
-		err = fmt.Errorf("the child computes on %s processors, want %s", b, want)
-	}
+	_, err = c.Recv()
 	return err
 }
 
@@ -135,11 +129,6 @@ func obey(next func() []byte, reply func([]byte) error) error {
 			done := make(chan struct{})
 			go dereference(7, nil, done)
 			<-done
-		case "yield":
-			child.Yield()
-			if err := reply([]byte(strconv.Itoa(runtime.GOMAXPROCS(0)))); err != nil {
-				return err
-			}
 		case "hang":
 			select {}
 		case "eat":
@@ -384,14 +373,11 @@ func TestMemoryIsLimited(t *testing.T) {
 	}
 }
 
-// A child has its own process group, so that a Ctrl-C does not reach it, and its priority can be lowered.
+// A child has its own process group, so that a Ctrl-C does not reach it.
 func TestChildHasItsOwnGroup(t *testing.T) {
 	c := take(t, pool(t, 0))
 	if group, err := syscall.Getpgid(c.PID()); err != nil || group != c.PID() {
 		t.Errorf("process %d is in group %d, %v", c.PID(), group, err)
-	}
-	if err := c.Nice(); err != nil && !errors.Is(err, child.ErrConfined) {
-		t.Error(err)
 	}
 }
 

@@ -3,7 +3,6 @@ package child
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"runtime/debug"
 )
 
@@ -48,14 +47,4 @@ func Main(serve func(next func() []byte, reply func([]byte) error) error) error 
 		return err
 	}
 	return serve(func() []byte { return <-frames }, reply)
-}
-
-// Yield has a child that is in no hurry leave half of the processors to others, where its
-// parent may not lower its priority.
-//
-// Deprecated: Coffer no longer calls it, because key generation must finish on a busy machine too.
-func Yield() {
-	if confined() {
-		runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2))
-	}
 }

@@ -54,13 +54,8 @@ const (
 	retryAfter = time.Second
 )
 
-var (
-	// ErrClosed: the pool was closed.
-	ErrClosed = errors.New("child pool is closed")
-	// ErrConfined: system calls are filtered here, and asking for the wrong one may end
-	// the process that asks.
-	ErrConfined = errors.New("cannot set the priority because system calls are filtered")
-)
+// ErrClosed: the pool was closed.
+var ErrClosed = errors.New("child pool is closed")
 
 // NewPool begins to warm children. Close ends them all.
 func NewPool(o Options) (*Pool, error) {
@@ -230,12 +225,6 @@ func (c *Process) Send(b []byte) error { return WriteFrame(c.in, b) }
 // Recv reads one frame: an error once the child is gone and all it wrote is
 // read.
 func (c *Process) Recv() ([]byte, error) { return ReadFrame(c.out) }
-
-// Nice lowers the child's priority as far as it goes, where that is possible. Where it
-// is ErrConfined, Yield in the child does what can be done without.
-//
-// Deprecated: Coffer no longer calls it, because a child at the lowest priority starves on a busy machine.
-func (c *Process) Nice() error { return nice(c.cmd.Process.Pid) }
 
 // Kill ends the child and returns when it is reaped. Safe to call again, and
 // from several goroutines.

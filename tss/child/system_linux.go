@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +20,6 @@ func harden() error {
 	if err != nil {
 		return err
 	}
-	confined() // is known from now on: it is read from a file
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
 		return fmt.Errorf("non-dumpable: %w", err)
 	}
@@ -66,16 +64,6 @@ func status(name string) (uint64, error) {
 	return 0, fmt.Errorf("no %s in /proc/self/status", name)
 }
 
-// confined reports whether system calls are filtered: by a systemd unit, or a
-// container's profile. Nobody can ask a filter what it would do. That of the first
-// release's unit kills who sets a priority, and all of a cluster's nodes with it, since
-// they make their key shares at the same time.
-var confined = sync.OnceValue(func() bool {
-	const filtered = 2 // SECCOMP_MODE_FILTER
-	mode, err := status("Seccomp")
-	return err == nil && mode == filtered
-})
-
 // attributes put the child into a process group of its own, so that a Ctrl-C is
 // the parent's alone, and tie its life to the thread that started it.
 func attributes() *syscall.SysProcAttr {
@@ -85,27 +73,3 @@ func attributes() *syscall.SysProcAttr {
 // executable names the running program itself, also after an update replaced
 // its file.
 func executable() (string, error) { return "/proc/self/exe", nil }
-
-// nice lowers the priority of all threads of a process. A thread made meanwhile
-// inherits from the one that makes it; the second pass finds those of the first.
-func nice(pid int) error {
-	if confined() {
-		return ErrConfined
-	}
-	for range 2 {
-		tasks, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-		if err != nil {
-			return err
-		}
-		for _, t := range tasks {
-			tid, err := strconv.Atoi(t.Name())
-			if err != nil {
-				return err
-			}
-			if err := unix.Setpriority(unix.PRIO_PROCESS, tid, 19); err != nil && err != unix.ESRCH {
-				return err
-			}
-		}
-	}
-	return nil
-}

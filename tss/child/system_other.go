@@ -15,5 +15,3 @@ func harden() error { return nil }
 func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func executable() (string, error) { return os.Executable() }
-func nice(pid int) error          { return syscall.Setpriority(syscall.PRIO_PGRP, pid, 19) }
-func confined() bool              { return false }

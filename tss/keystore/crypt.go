@@ -71,9 +71,6 @@ func wrapKeyFile(path string, fileKey, passphrase []byte, o Options) (err error)
 	if o.Drawn {
 		h.LogN = drawnLogN
 	}
-	if o.TestWorkFactor != 0 {
-		h.LogN = uint8(o.TestWorkFactor)
-	}
 	if h.Salt, err = randomBytes(saltBytes); err != nil {
 		return err
 	}

@@ -47,14 +47,9 @@ type Options struct {
 	// every opening a second and 256 MiB. Where a person chose it, that is all that stands between
 	// a stolen disk and the shares.
 	Drawn bool
-	// TestWorkFactor is log2 of scrypt's N for Init, or 0 for the default. Lower it only in tests.
-	//
-	// Deprecated: Set Drawn.
-	TestWorkFactor int
 
 	// step is called before each write of a passphrase change, so that a test can stop there.
-	// It is a pointer to keep Options comparable.
-	step *func()
+	step func()
 }
 
 // Keystore is an open directory.

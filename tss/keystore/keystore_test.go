@@ -302,8 +302,8 @@ func TestSurvivesWithoutClose(t *testing.T) {
 	k, dir := initStore(t)
 	session := [32]byte{9}
 	if err := errors.Join(k.Join(session, share(1).ID), k.SavePromise([]byte("p1")), k.SavePromise([]byte("p2")),
-		k.SaveRaftMark(4, 99), k.StageKeyShare(share(1)), k.Put("seq", []byte{8}),
-		k.SaveSignature(1, 2, 3, []byte("sig"))); err != nil {
+		k.StageKeyShare(share(1)), k.Put("seq", []byte{8}),
+		k.SaveSignatures(1, 2, map[uint16][]byte{3: []byte("sig")})); err != nil {
 		t.Fatal(err)
 	}
 	copied := filepath.Join(t.TempDir(), "copy")
@@ -328,9 +328,6 @@ func TestSurvivesWithoutClose(t *testing.T) {
 	}
 	if p, err := again.LastPromise(); err != nil || string(p) != "p2" {
 		t.Errorf("promise %q, %v", p, err)
-	}
-	if term, index, err := again.RaftMark(); err != nil || term != 4 || index != 99 {
-		t.Errorf("raft mark %d/%d, %v", term, index, err)
 	}
 	if _, state, err := again.KeyShare(share(1).ID); err != nil || state != Staged {
 		t.Errorf("share: %v, %v", state, err)
@@ -402,9 +399,6 @@ func TestEmptyAndLimits(t *testing.T) {
 	if p, err := k.LastPromise(); p != nil || err != nil {
 		t.Errorf("promise before the first: %v, %v", p, err)
 	}
-	if term, index, err := k.RaftMark(); term != 0 || index != 0 || err != nil {
-		t.Errorf("mark before the first: %d/%d, %v", term, index, err)
-	}
 	if s, err := k.Signature(1, 1, 1); s != nil || err != nil {
 		t.Errorf("signature before the first: %v, %v", s, err)
 	}
@@ -414,10 +408,10 @@ func TestEmptyAndLimits(t *testing.T) {
 	if err := k.Put(strings.Repeat("x", MaxName+1), nil); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("long name: %v", err)
 	}
-	if err := k.SaveSignature(1, 1, 1, []byte("first")); err != nil {
+	if err := k.SaveSignatures(1, 1, map[uint16][]byte{1: []byte("first")}); err != nil {
 		t.Fatal(err)
 	}
-	if err := k.SaveSignature(1, 1, 1, []byte("second")); err != nil {
+	if err := k.SaveSignatures(1, 1, map[uint16][]byte{1: []byte("second")}); err != nil {
 		t.Errorf("a second turn's signature: %v", err)
 	}
 	if s, _ := k.Signature(1, 1, 1); string(s) != "first" {

@@ -35,7 +35,7 @@ func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 	next := path + ".new"
 	step := func() {}
 	if o.step != nil {
-		step = *o.step
+		step = o.step
 	}
 	step()
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by an interrupted change

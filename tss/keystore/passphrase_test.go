@@ -36,11 +36,11 @@ func TestChangePassphrase(t *testing.T) {
 			t.Fatal(err)
 		}
 		steps, cut := 0, o
-		cut.step = new(func() {
+		cut.step = func() {
 			if steps++; steps == at {
 				panic(crash{})
 			}
-		})
+		}
 		crashed := func() (yes bool) {
 			defer func() { yes = recover() != nil }()
 			if err := ChangePassphrase(dir, []byte("old"), []byte("new"), cut); err != nil { // while it is open

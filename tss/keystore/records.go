@@ -16,7 +16,6 @@ const (
 	prefixDataKey   byte = 'd' // in a file of its own, not in Badger
 	prefixJoined    byte = 'j'
 	prefixPromise   byte = 'p'
-	prefixRaftMark  byte = 'r'
 	prefixPreParams byte = 'q' // in Badger only if release 0.2.0 or older wrote them
 	prefixSignature byte = 'f'
 	prefixNamed     byte = 'n'
@@ -52,7 +51,7 @@ func (k recordKey) name() string {
 	}
 	kinds := map[byte]string{
 		prefixShare: "key share", prefixDataKey: "data key", prefixJoined: "joined session",
-		prefixPromise: "promise", prefixRaftMark: "raft mark", prefixPreParams: "pre-parameters",
+		prefixPromise: "promise", prefixPreParams: "pre-parameters",
 		prefixSignature: "signature", prefixNamed: "value",
 		prefixRestored: "mark of a restored keystore",
 		prefixDated:    "date of a joined session", prefixWatermark: "watermark of forgotten sessions",
@@ -129,36 +128,6 @@ func (k *Keystore) SavePromise(b []byte) error { return k.put(recordKey{prefixPr
 
 // LastPromise returns the last promise, or nil before the first.
 func (k *Keystore) LastPromise() ([]byte, error) { return k.get(recordKey{prefixPromise}) }
-
-// SaveRaftMark records raft's term and the last log index this node
-// acknowledged, by which a lost raft directory is noticed (spec: consensus §3).
-//
-// Deprecated: Nodes store the mark with Put, in the encoding of package consensus.
-func (k *Keystore) SaveRaftMark(term, index uint64) error {
-	b := binary.BigEndian.AppendUint64(nil, term)
-	return k.put(recordKey{prefixRaftMark}, binary.BigEndian.AppendUint64(b, index))
-}
-
-// RaftMark returns the last mark, zeros before the first.
-//
-// Deprecated: Nodes store the mark with Put, in the encoding of package consensus.
-func (k *Keystore) RaftMark() (term, index uint64, err error) {
-	b, err := k.get(recordKey{prefixRaftMark})
-	if err != nil || b == nil {
-		return 0, 0, err
-	}
-	if len(b) != 16 {
-		return 0, 0, &CorruptError{Record: "raft mark", Err: errors.New("wrong length")}
-	}
-	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), nil
-}
-
-// SaveSignature is SaveSignatures for one input.
-//
-// Deprecated: Use SaveSignatures.
-func (k *Keystore) SaveSignature(batch, attempt uint64, input uint16, sig []byte) error {
-	return k.SaveSignatures(batch, attempt, map[uint16][]byte{input: sig})
-}
 
 // SaveSignatures stores the finished signatures of inputs in one write. An input's first
 // signature is kept: two turns of one attempt may both finish, and either result is valid.

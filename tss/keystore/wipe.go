@@ -58,24 +58,6 @@ func (k *Keystore) Wipe(ids []ShareID, p Proof) error {
 	return nil
 }
 
-// WipedUnder returns the proof under which a share was wiped.
-//
-// Deprecated: Nodes do not use it, and it has no replacement.
-func (k *Keystore) WipedUnder(id ShareID) (Proof, error) {
-	var p Proof
-	err := k.view(func(txn *badger.Txn) error {
-		b, err := k.read(txn, shareKey(id, Wiped), k.fileKey, k.shareAD(id, Wiped))
-		if err != nil {
-			return err
-		}
-		return decode(b, &p)
-	})
-	if err != nil {
-		return p, fmt.Errorf("wiped key share %s: %w", id, err)
-	}
-	return p, nil
-}
-
 // finishWipes does what is left of every wipe on record.
 func (k *Keystore) finishWipes() error {
 	states := map[ShareID]map[ShareState]bool{}

@@ -89,7 +89,7 @@ func TestWipe(t *testing.T) {
 		if err := k.Activate(id); !errors.Is(err, ErrWiped) {
 			t.Errorf("activated: %v", err)
 		}
-		if p, err := k.WipedUnder(id); err != nil || p != proof {
+		if p, err := k.wipedUnder(id); err != nil || p != proof {
 			t.Errorf("wiped under %+v, %v", p, err)
 		}
 		lines, err := k.JoinedLines()
@@ -208,4 +208,16 @@ func TestRestoredMark(t *testing.T) {
 			t.Errorf("%s from backup: %t, %v", id, was, err)
 		}
 	}
+}
+
+// wipedUnder returns the proof that is stored in place of a wiped share.
+func (k *Keystore) wipedUnder(id ShareID) (p Proof, err error) {
+	err = k.view(func(txn *badger.Txn) error {
+		b, err := k.read(txn, shareKey(id, Wiped), k.fileKey, k.shareAD(id, Wiped))
+		if err != nil {
+			return err
+		}
+		return decode(b, &p)
+	})
+	return p, err
 }

@@ -189,23 +189,6 @@ func (w Want) Address(addr string, height uint64) bool {
 	return ok && (w.early || height+Window >= from)
 }
 
-// Addresses returns all addresses that matter in a block up to the height, sorted.
-//
-// Deprecated: Its cost grows with the accounts. Test the addresses of a block with Address instead.
-func (w Want) Addresses(height uint64) []string {
-	if w.view.Watched == nil {
-		return nil
-	}
-	var out []string
-	for n := range w.view.Watched.Registered() {
-		if a, ok := w.view.Watched.Number(n); ok && w.Address(a, height) {
-			out = append(out, a)
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
 // Anchors are those of open batches.
 func (w Want) Anchors() []string { return slices.Sorted(maps.Keys(w.anchors)) }
 

@@ -88,13 +88,6 @@ func (c *Client) PrepareOffer(ctx context.Context, signer address.CAIP10, accoun
 	return c.prepareFor(ctx, account, cmd)
 }
 
-// PrepareCancelOffer prepares Cancel offer.
-//
-// Deprecated: Call Prepare with address.ActionCancelOffer.
-func (c *Client) PrepareCancelOffer(ctx context.Context, signer address.CAIP10, account string, offer uint64) (Action, error) {
-	return c.prepareFor(ctx, account, address.Command{Action: address.ActionCancelOffer, Offer: offer, Signer: signer})
-}
-
 // PrepareFill prepares Fill offer, which repays at most so many base units, or "max", from
 // the account's supply.
 func (c *Client) PrepareFill(ctx context.Context, signer address.CAIP10, account string, o Offer, units string) (Action, error) {

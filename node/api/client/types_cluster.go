@@ -101,11 +101,6 @@ type LocalChain struct {
 	Read    time.Time `json:"read"`
 	Failing string    `json:"failing,omitempty"` // the error of the last read, without the endpoint
 	Rescan  string    `json:"rescan,omitempty" doc:"The blocks that the operator's last rescan could not read, if the node has given it up since it started."`
-
-	// Chain is the name of the chain in the status of a node's backend. It is not sent over HTTP.
-	//
-	// Deprecated: Use Name.
-	Chain string `json:"-"`
 }
 
 // Chains lists all chains.

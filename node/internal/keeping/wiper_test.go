@@ -131,9 +131,6 @@ func TestKeySharesAreWipedWhenNothingNeedsThem(t *testing.T) {
 	if w.pending != nil {
 		t.Error("what is wiped is to be wiped again")
 	}
-	if p, err := ks.WipedUnder(ecdsa(1, 1)); err != nil || p.Height != certified {
-		t.Errorf("wiped under %+v, %v", p, err)
-	}
 
 	// A crash before the ledger heard of it.
 	if err := ks.Close(); err != nil {

@@ -155,23 +155,8 @@ func (p modelPeer) PutAll(values map[string][]byte) (err error) {
 	return err
 }
 
-// runWithoutWindow is the loop of the released versions, which begin every attempt at once.
-func runWithoutWindow(ctx context.Context, w *Signer) {
-	var jobs sync.WaitGroup
-	defer jobs.Wait()
-	for _, j := range plan.Signing(w.View(), w.Self()) {
-		jobs.Go(func() {
-			for !w.hasAll(w.View(), j) {
-				if w.runJob(ctx, j); !worker.Sleep(ctx, 5*time.Second) {
-					return
-				}
-			}
-		})
-	}
-}
-
-// signBacklog runs four members, of which the first few have no window, until all hold every signature.
-func signBacklog(t *testing.T, c *plantest.Cluster, withoutWindow int) (s *sharedCores, took time.Duration, reads int) {
+// signBacklog runs four members until all hold every signature.
+func signBacklog(t *testing.T, c *plantest.Cluster) (s *sharedCores, took time.Duration, reads int) {
 	s = &sharedCores{signers: map[ledger.MemberID]*Signer{}, signatures: map[uint64]tss.Signature{}, sessions: map[tss.SessionID]*modelSession{}}
 	batches := c.Live()
 	for _, b := range batches {
@@ -195,14 +180,10 @@ func signBacklog(t *testing.T, c *plantest.Cluster, withoutWindow int) (s *share
 				Observer: failingCheck(""), Approver: failingCheck(""), Accuser: &countBlames{of: map[tss.PartyID]int{}},
 			})
 		}
-		for i, m := range members {
+		for _, m := range members {
 			w := s.signers[m.ID]
 			all.Go(func() { w.Sigs.Share(ctx, func() {}) })
-			if i < withoutWindow {
-				all.Go(func() { runWithoutWindow(ctx, w) })
-			} else {
-				all.Go(func() { w.Run(ctx, func() {}) })
-			}
+			all.Go(func() { w.Run(ctx, func() {}) })
 		}
 		for _, b := range batches {
 			for _, w := range s.signers {
@@ -221,20 +202,11 @@ func signBacklog(t *testing.T, c *plantest.Cluster, withoutWindow int) (s *share
 // The backlog takes longer than a session may last, and longer than a member stands by.
 func TestBacklogIsSignedWithoutWaste(t *testing.T) {
 	const payouts = 120
-	s, took, reads := signBacklog(t, backlog(t, payouts), 0)
+	s, took, reads := signBacklog(t, backlog(t, payouts))
 	if least := payouts * signatureCost; s.failures > 0 || s.spent != least || took > least/2*11/10 {
 		t.Errorf("%d sessions failed; %v of processor time in %v, and the signatures alone take %v", s.failures, s.spent, took, least)
 	}
 	if reads > 2*4*payouts {
 		t.Errorf("the members read their keystores %d times", reads)
-	}
-}
-
-func TestMembersWithAndWithoutAWindowSignTogether(t *testing.T) {
-	c := backlog(t, 20)
-	for released := 1; released <= 3; released++ {
-		if s, _, _ := signBacklog(t, c, released); s.failures > 0 {
-			t.Errorf("%d members without a window: %d sessions failed", released, s.failures)
-		}
 	}
 }

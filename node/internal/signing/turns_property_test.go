@@ -138,7 +138,6 @@ type signingScenario struct {
 	class      string
 	faulty     []ledger.MemberID
 	down       map[ledger.MemberID]bool // faulty members that have merely crashed
-	released   map[ledger.MemberID]bool // honest members of release aa717f2
 	doubts     map[[2]ledger.MemberID]time.Duration
 	repertoire []conduct
 	oneVictim  bool
@@ -157,7 +156,7 @@ func (x *signingWorld) draw() {
 	order := slices.Clone(x.jobs[0].Attempt.Roster)
 	d.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	s := signingScenario{
-		faulty: order[:1+d.IntN(x.epoch.F)], down: map[ledger.MemberID]bool{}, released: map[ledger.MemberID]bool{},
+		faulty: order[:1+d.IntN(x.epoch.F)], down: map[ledger.MemberID]bool{},
 		doubts: map[[2]ledger.MemberID]time.Duration{}, oneVictim: d.IntN(2) == 0,
 		pause: oneOf(d, 0, 100*time.Millisecond, 300*time.Millisecond, time.Second, time.Second), bound: 5 * time.Minute,
 	}
@@ -169,14 +168,6 @@ func (x *signingWorld) draw() {
 		s.repertoire = append(s.repertoire, conduct(d.IntN(int(conducts))))
 	}
 	switch {
-	case d.IntN(5) == 0: // that release withstands crashes, but not calls of faulty members
-		s.class, s.pause, s.repertoire = "beside release aa717f2", 0, []conduct{oneOf(d, staysAway, fallsSilent)}
-		for _, m := range honest[:1+d.IntN(len(honest)-1)] {
-			s.released[m] = true
-		}
-		for i, m := range s.faulty {
-			s.down[m] = i > 0 || d.IntN(2) == 0
-		}
 	case len(s.faulty) > 1 && slices.Max(s.repertoire) >= spoilsUnnamed:
 		// As few as one committee in 120 is honest, and failures do not say which.
 		s.class, s.calmAt = "several unnamed spoilers that stop", time.Duration(1+d.IntN(60))*time.Second
@@ -330,13 +321,8 @@ func (h *honestSigner) work(life context.Context, w *Signer) {
 	ctx, cancel := context.WithCancel(life)
 	defer cancel()
 	defer context.AfterFunc(ongoing, cancel)()
-	var err error
-	if worker.Sleep(ctx, x.latency(j.Attempt.Roster[0], h.Self())); x.released[h.Self()] {
-		err = releasedTurns(ctx, w, j, x.task)
-	} else {
-		err = w.runTurns(ctx, j, x.task, w.Log())
-	}
-	if errors.Is(err, errGiveUp) {
+	worker.Sleep(ctx, x.latency(j.Attempt.Roster[0], h.Self()))
+	if err := w.runTurns(ctx, j, x.task, w.Log()); errors.Is(err, errGiveUp) {
 		w.Sessions.GiveUp(j.Batch.ID, j.Attempt.K)
 		worker.Sleep(ctx, 5*time.Second)
 	}

@@ -201,7 +201,7 @@ func (x *signingWorld) sendJoin(to ledger.MemberID, j tss.JoinSeen) {
 // owesAnswer reports whether a Join is an honest member's call that no limit can apply to.
 func (h *honestSigner) owesAnswer(w *Signer, j tss.JoinSeen) bool {
 	x := h.world
-	if x.honest[ledger.MemberID(j.From)] == nil || x.released[h.Self()] {
+	if x.honest[ledger.MemberID(j.From)] == nil {
 		return false
 	}
 	job, _ := x.newest()
@@ -269,15 +269,15 @@ func (h *honestSigner) SignEach(ctx context.Context, r tss.Request) (_ []tss.Sig
 		if *signerSeed == 0 {
 			return
 		}
-		x.trace = append(x.trace, fmt.Sprintf("%.2f to %.2f s: %s (released: %v) in attempt %d, turn %d: %v",
-			s.joined[h.Self()].Sub(x.begin).Seconds(), time.Since(x.begin).Seconds(), tss.PartyID(h.Self()), x.released[h.Self()], r.Attempt, r.Turn, err))
+		x.trace = append(x.trace, fmt.Sprintf("%.2f to %.2f s: %s in attempt %d, turn %d: %v",
+			s.joined[h.Self()].Sub(x.begin).Seconds(), time.Since(x.begin).Seconds(), tss.PartyID(h.Self()), r.Attempt, r.Turn, err))
 	}()
 	if err := p.join(ctx); err != nil {
 		return nil, err
 	}
 	err = p.run(ctx)
 	j, _ := x.newest()
-	if w := h.process(); ctx.Err() != nil && w != nil && j.Attempt.K == r.Attempt && !x.released[h.Self()] && !w.signed(j, x.task) {
+	if w := h.process(); ctx.Err() != nil && w != nil && j.Attempt.K == r.Attempt && !w.signed(j, x.task) {
 		x.mu.Lock()
 		x.broken = fmt.Errorf("%s ended turn %d, which all had joined, without a signature", tss.PartyID(h.Self()), r.Turn)
 		x.mu.Unlock()

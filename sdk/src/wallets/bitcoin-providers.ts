@@ -231,28 +231,3 @@ export const leather = (provider: Rpc, { leather: network }: Network): Driver =>
       (await call<{ txid: string }>(provider, 'sendTransfer', { recipients: [{ address, amount: String(satoshis) }], network })).txid,
   }),
 })
-
-interface PhantomAccount {
-  address: string
-  purpose: 'payment' | 'ordinals'
-}
-
-export interface Phantom extends Emitter<PhantomAccount> {
-  requestAccounts(): Promise<PhantomAccount[]>
-  signMessage(address: string, message: Uint8Array): Promise<{ signature: Uint8Array }>
-}
-
-/** @deprecated Phantom has withdrawn its Bitcoin provider, so `findWallets` does not offer it. */
-export function phantom(provider: Phantom): Driver {
-  const payment = (accounts: PhantomAccount[]): string | undefined => (accounts.find(a => a.purpose === 'payment') ?? accounts[0])?.address
-  return {
-    connect: async () => payment(await provider.requestAccounts()),
-    scheme: () => 'bip322',
-    async sign(address, text) {
-      await provider.requestAccounts() // After a reload, this restores the connection.
-      return { signature: base64.encode(Uint8Array.from((await provider.signMessage(address, utf8ToBytes(text))).signature)) }
-    },
-    escrowSigner: async () => unsuitable('Phantom has no documented way to sign Taproot scripts with an untweaked key'),
-    subscribe: subscription(provider, payment),
-  }
-}
