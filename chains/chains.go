@@ -22,6 +22,13 @@ type Chain interface {
 	// stays good.
 	Watch(ctx context.Context, v View, c Cursor) (Observations, Cursor, error)
 
+	// Reach checks that the endpoint answers and belongs to the right network.
+	Reach(ctx context.Context) error
+
+	// Confirms reports whether the endpoint agrees with what another endpoint observed. It returns
+	// ErrBehind if the endpoint says that it is still syncing.
+	Confirms(ctx context.Context, v View, o Observations) (bool, error)
+
 	// Rescan returns a cursor whose follower walks down its chain once more, to
 	// the height and not beyond the chain's first, and shows what arrived at any
 	// watched address however long before it was registered. Pure.

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/observing"
@@ -55,11 +56,7 @@ type backend struct {
 	broadcaster *signing.Broadcaster
 }
 
-var (
-	_ api.Backend         = (*backend)(nil)
-	_ api.AddressObserver = (*backend)(nil)
-	_ api.EscrowRelay     = (*backend)(nil)
-)
+var _ api.Backend = (*backend)(nil)
 
 // Submit has a command ordered and waits until this replica applied it. Its signatures
 // were judged for the API, so that nobody lists them when it arrives.
@@ -286,15 +283,15 @@ func (n *backend) alarms(st *api.NodeStatus, s consensus.Status) {
 }
 
 // Sessions are the sessions this node has joined and not finished.
-func (n *backend) Sessions() []api.Session {
-	out := []api.Session{}
+func (n *backend) Sessions() []client.Session {
+	out := []client.Session{}
 	for id, s := range n.sessions.Running() {
 		if joined, err := n.keys.Joined(id); err == nil && joined {
 			s.Waiting = n.silent(s.Parties)
 			out = append(out, s)
 		}
 	}
-	slices.SortFunc(out, func(a, b api.Session) int { return a.Since.Compare(b.Since) })
+	slices.SortFunc(out, func(a, b client.Session) int { return a.Since.Compare(b.Since) })
 	return out
 }
 
@@ -309,13 +306,13 @@ func (n *backend) silent(names []string) (out []string) {
 }
 
 // Signed are the finished sessions of a batch that this node took part in.
-func (n *backend) Signed(batch uint64) []api.SignedSession {
+func (n *backend) Signed(batch uint64) []client.SignedSession {
 	v := n.View()
 	b, ok := v.Batches.Get(batch)
 	if !ok {
 		return nil
 	}
-	var out []api.SignedSession
+	var out []client.SignedSession
 	for _, a := range b.Attempts {
 		for i := range a.Signatures() {
 			s, ok := n.sigs.Held(batch, a.Body, i)
@@ -325,7 +322,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 			if joined, err := n.keys.Joined(s.Session); err != nil || !joined {
 				continue
 			}
-			out = append(out, api.SignedSession{
+			out = append(out, client.SignedSession{
 				Session: hex.EncodeToString(s.Session[:]), Attempt: s.Attempt, Input: s.Input, Turn: s.Turn,
 				Parties: worker.Names(n.View(), s.Parties), Signature: hex.EncodeToString(s.Sig.Bytes()), TxID: n.txid(b, a),
 				Finished: time.UnixMilli(int64(s.Millis)).UTC(),
@@ -392,7 +389,7 @@ func headersTo(last, from uint64, header func(uint64) (ledger.Header, error)) (h
 
 // Sightings are what this node saw at an account's addresses and the ledger has
 // not counted.
-func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
+func (n *backend) Sightings(account ledger.AccountID) []client.Sighting {
 	v, all := n.View(), n.observer.Sightings(account)
 	e, _ := v.Escrows.Get(account)
 	for i, x := range all {
@@ -403,15 +400,18 @@ func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
 	return all
 }
 
-// AddressesShown implements api.AddressObserver.
+// AddressesShown implements api.Backend.
 func (n *backend) AddressesShown(caller string, account ledger.AccountID) {
 	n.observer.AddressesShown(caller, account)
 }
 
-// SightingsOf are the sightings of one transaction or deposit id.
-func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.SightingsOf(id) }
+// Archive implements api.Backend.
+func (n *backend) Archive() *archive.Store { return n.app.records }
 
-// RelayHeartbeat implements api.HeartbeatRelay.
+// SightingsOf are the sightings of one transaction or deposit id.
+func (n *backend) SightingsOf(id string) []client.Sighting { return n.observer.SightingsOf(id) }
+
+// RelayHeartbeat implements api.Backend.
 func (n *backend) RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (api.Outcome, error) {
 	return n.Say(ctx, ledger.KindHeartbeat, h)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -127,7 +128,7 @@ func (c collector) age(event time.Time) float64 {
 }
 
 // chainReads reports every chain once the cluster has keys. Before that, the node reads no chain.
-func (c collector) chainReads(v *ledger.State, reads map[string]api.ChainStatus, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
+func (c collector) chainReads(v *ledger.State, reads map[string]client.LocalChain, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
 	if v.Epoch().Number == 0 {
 		return
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/signing"
@@ -104,7 +104,7 @@ func TestMetricsOfAnIsolatedNode(t *testing.T) {
 func TestMetricsOfAChainThatWasNeverRead(t *testing.T) {
 	n := &backend{started: time.Now().Add(-time.Hour)}
 	ages := map[string]float64{}
-	reads := map[string]api.ChainStatus{ledger.Bitcoin: {Read: time.Now()}}
+	reads := map[string]client.LocalChain{ledger.Bitcoin: {Read: time.Now()}}
 	collector{n: n}.chainReads(running(t).s, reads, func(_ *prometheus.Desc, age float64, labels ...string) { ages[labels[0]] = age })
 	if len(ages) != 2 || ages[ledger.Bitcoin] >= 3600 || ages[ledger.Ethereum] < 3600 {
 		t.Errorf("got %v, want a recent read of btc, and none of eth for an hour", ages)

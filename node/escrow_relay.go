@@ -9,12 +9,12 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 )
 
-// RelayCosign implements api.EscrowRelay.
+// RelayCosign implements api.Backend.
 func (n *backend) RelayCosign(ctx context.Context, c ledger.Cosign) (api.Outcome, error) {
 	return n.Say(ctx, ledger.KindCosign, c)
 }
 
-// BroadcastRelease implements api.EscrowRelay.
+// BroadcastRelease implements api.Backend.
 func (n *backend) BroadcastRelease(ctx context.Context, transaction []byte) error {
 	c, ok := n.chain(ledger.Bitcoin)
 	if !ok {

@@ -355,7 +355,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	streams, endStreams := context.WithCancel(ctx)
 	defer endStreams()
-	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, Contacts: n.cfg.Contacts, LogArchive: n.app.archive, Archive: n.app.records}))}
+	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, Contacts: n.cfg.Contacts, LogArchive: n.app.archive}))}
 	if n.operator != nil {
 		scraper, err := config.MetricsToken(n.cfg)
 		if err != nil { // a member is not to be missing for want of its metrics

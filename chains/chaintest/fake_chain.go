@@ -242,6 +242,14 @@ func (f *Fake) decodeRaw(b []byte) (*transaction, error) {
 	return t, nil
 }
 
+// Reach implements chains.Chain.
+func (*Fake) Reach(context.Context) error { return nil }
+
+// Confirms implements chains.Chain. A Fake is its chain's only endpoint, so no other one can disagree with it.
+func (*Fake) Confirms(context.Context, chains.View, chains.Observations) (bool, error) {
+	return true, nil
+}
+
 // Watch implements chains.Chain.
 func (f *Fake) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	o, next, err := f.watch(ctx, v, cur)

@@ -10,7 +10,6 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -48,7 +47,7 @@ func TestEscrowShowReportsATransferThatIsConfirming(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newEscrowCLI(t)
 			id := c.accountOf(c.openLine())
-			c.Note(nil, nil, map[ledger.AccountID][]api.Sighting{id: {{
+			c.Note(nil, nil, map[ledger.AccountID][]client.Sighting{id: {{
 				Chain: "btc", Address: c.Escrow(id).Address, Asset: "btc", TxID: fmt.Sprintf("%064x:0", 1), Amount: sats,
 				Height: c.height() + 1, Confirmations: 1, Required: 6,
 			}}})

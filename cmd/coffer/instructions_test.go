@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 const (
@@ -86,7 +87,7 @@ func TestNextStepDoesNotAskForARepaymentTwice(t *testing.T) {
 	c, _ := newLendingCLI(t)
 	loan := c.grantedLoan()
 	to, _ := c.View().AddressOf(loan, ledger.Ethereum, ledger.PurposeRepay)
-	c.Note(nil, nil, map[ledger.AccountID][]api.Sighting{
+	c.Note(nil, nil, map[ledger.AccountID][]client.Sighting{
 		loan: {{Chain: ledger.Ethereum, Address: to.Address, Asset: "usdt.eth", TxID: "0xab:0", Amount: "1100000000"}},
 	})
 	for _, line := range []string{"repay usdt.eth", "position"} {

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // payeeCLI runs commands with a wallet and an open account against a cluster with all chains.
@@ -98,7 +99,7 @@ func TestStrayCoinsAtTheCommandLine(t *testing.T) {
 	}
 	at, _ := c.View().AddressOf(c.account, ledger.Ethereum, ledger.PurposeSupply)
 	txid := "0x" + strings.Repeat("ab", 32)
-	c.Note(nil, nil, map[ledger.AccountID][]api.Sighting{
+	c.Note(nil, nil, map[ledger.AccountID][]client.Sighting{
 		c.account: {{Chain: ledger.Ethereum, Address: at.Address, TxID: txid, Token: "0xToken", Ignored: "unlisted token 0xToken"}},
 	})
 	for _, line := range []string{"activities", "show " + txid, "explain https://explorer.example/tx/" + txid} {

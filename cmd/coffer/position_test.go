@@ -10,7 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // prints checks a command's output, with every run of white space read as one space.
@@ -151,7 +151,7 @@ func TestWaitIncludesASecondDeposit(t *testing.T) {
 			}
 			switch polls.Add(1) {
 			case tc.seen:
-				b.Note(nil, nil, map[ledger.AccountID][]api.Sighting{
+				b.Note(nil, nil, map[ledger.AccountID][]client.Sighting{
 					id: {{Chain: ledger.Bitcoin, Address: at.Address, Asset: "btc", TxID: txid + ":0", Amount: "50000000"}},
 				})
 			case tc.credited:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/custodian"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // One member withholds its signature of the key notice. The nodes still confirm the recall and its deadline.
@@ -43,7 +43,7 @@ func TestAStrangersDustIsNotMistakenForTheReturn(t *testing.T) {
 	at, _ := s.View().AddressOf(s.keeper.Account, ledger.Bitcoin, ledger.PurposeRepay)
 	var last custodian.Event
 	for s.placement().Phase == ledger.PlacementDue { // A new gift is in a block whenever the last one is credited.
-		s.Note(nil, nil, map[ledger.AccountID][]api.Sighting{s.keeper.Account: {
+		s.Note(nil, nil, map[ledger.AccountID][]client.Sighting{s.keeper.Account: {
 			{Chain: ledger.Bitcoin, Address: at.Address, Asset: "btc", Amount: "546", TxID: "ab"},
 		}})
 		if last = s.next(); len(s.paid) > 0 || last.Kind == custodian.Warning {

@@ -52,9 +52,7 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 	if err != nil {
 		return nil, err
 	}
-	if s.addresses != nil {
-		s.addresses.AddressesShown(admission.Caller(ctx), a.ID)
-	}
+	s.b.AddressesShown(admission.Caller(ctx), a.ID)
 	out := &client.Account{
 		ID: a.ID, Controllers: list(ledger.Controllers(a)), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a, seen...), Results: []client.Result{},
@@ -240,7 +238,7 @@ func (v view) collateralDepth(chain string, purpose ledger.Purpose, required uin
 	return 0
 }
 
-func (v view) sighting(x Sighting) Sighting {
+func (v view) sighting(x client.Sighting) client.Sighting {
 	if w, ok := v.Watched.Get(x.Chain + "/" + x.Address); ok && x.Ignored == "" {
 		x.CollateralDepth = v.collateralDepth(x.Chain, w.Purpose, x.Required)
 	}

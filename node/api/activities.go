@@ -61,7 +61,7 @@ func (s *server) activities(ctx context.Context, _ view, in *pageInput) (*client
 }
 
 // activitiesOf merges an account's deposits, payouts and simple loan with the activities from its history.
-func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []Sighting, told source[client.Activity]) (listing[client.Activity], error) {
+func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []client.Sighting, told source[client.Activity]) (listing[client.Activity], error) {
 	l := listing[client.Activity]{
 		form:   activityForm,
 		id:     func(x client.Activity) string { return x.ID },
@@ -143,7 +143,7 @@ const pledgedDeposit = "the deposit protects your loan, and becomes collateral o
 
 const tooSmallToClaim = "the deposit is too small to claim at the current network fee, and remains suspended for this account"
 
-func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
+func (v view) inflowActivity(f ledger.Inflow, seen []client.Sighting) client.Activity {
 	in := v.inflow(f, seen...)
 	txid := depositTxID(in.ID)
 	x := client.Activity{
@@ -242,7 +242,7 @@ func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
 	return v.named(x)
 }
 
-func (v view) seenActivity(x Sighting) client.Activity {
+func (v view) seenActivity(x client.Sighting) client.Activity {
 	seen := v.sighting(x)
 	out := client.Activity{
 		ID: "seen:" + x.TxID, Kind: kindOther, Status: seen.Status, State: stateSeen, Time: v.now(), Pool: x.Asset, Amount: x.Amount,

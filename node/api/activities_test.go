@@ -176,7 +176,7 @@ func TestActivitiesThatOnlyTheRecordsTell(t *testing.T) {
 		t.Errorf("deposit let go of: %+v %v", d, err)
 	}
 
-	w.Note(nil, nil, map[string][]api.Sighting{borrower: {{Chain: "btc", Address: addressOf(t, w, borrower), Asset: "btc", TxID: "aa", Amount: "7", Height: 3, Confirmations: 1, Required: 2}}})
+	w.Note(nil, nil, map[string][]client.Sighting{borrower: {{Chain: "btc", Address: addressOf(t, w, borrower), Asset: "btc", TxID: "aa", Amount: "7", Height: 3, Confirmations: 1, Required: 2}}})
 	if l, err = w.client.Activities(w.ctx, borrower, "", 1); err != nil || len(l.Local) != 1 {
 		t.Fatalf("local %+v %v", l, err)
 	}

@@ -17,14 +17,14 @@ const topUpTargetBps = 15_000
 // and that view has not counted. A node stops reporting a transfer once the ledger counts it, so
 // the sightings are read first: with an older view, the transfer would be in neither, and a quote
 // would ask for it again.
-func (s *server) withSightings(id ledger.AccountID) (view, []Sighting) {
+func (s *server) withSightings(id ledger.AccountID) (view, []client.Sighting) {
 	seen := slices.Clone(s.b.Sightings(id))
 	v := s.view()
-	return v, slices.DeleteFunc(seen, func(x Sighting) bool { return v.Counted(x.TxID) })
+	return v, slices.DeleteFunc(seen, func(x client.Sighting) bool { return v.Counted(x.TxID) })
 }
 
 // sighted returns the transfers that this node has seen and that the ledger has yet to count.
-func (v view) sighted(seen []Sighting) (all []ledger.Sighted) {
+func (v view) sighted(seen []client.Sighting) (all []ledger.Sighted) {
 	for _, x := range seen {
 		w, ours := v.Watched.Get(x.Chain + "/" + x.Address)
 		amount, err := fixed.Parse(x.Amount)

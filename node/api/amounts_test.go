@@ -47,7 +47,7 @@ func (w *world) payOut(by client.Signer, action, pool, amount string, to client.
 // sight has the node see an unconfirmed transfer, or none if units is "".
 func (w *world) sight(id, chain, asset string, purpose ledger.Purpose, units string) {
 	to, _ := w.View().AddressOf(id, chain, purpose)
-	w.Note(nil, nil, map[string][]api.Sighting{id: {{Chain: chain, Address: to.Address, Asset: asset, TxID: strings.Repeat("a", 64) + ":0", Amount: units}}})
+	w.Note(nil, nil, map[string][]client.Sighting{id: {{Chain: chain, Address: to.Address, Asset: asset, TxID: strings.Repeat("a", 64) + ":0", Amount: units}}})
 }
 
 func (w *world) sendQuoted(id string, purpose ledger.Purpose, q client.DepositQuote) {
@@ -97,7 +97,7 @@ type countingBackend struct {
 	counted chan func()
 }
 
-func (b countingBackend) Sightings(id ledger.AccountID) []api.Sighting {
+func (b countingBackend) Sightings(id ledger.AccountID) []client.Sighting {
 	select {
 	case count := <-b.counted:
 		count()

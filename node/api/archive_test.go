@@ -25,13 +25,14 @@ import (
 // pinned is a backend whose ledger stays at one state.
 type pinned struct {
 	*apitest.Cluster
-	state *ledger.State
+	state   *ledger.State
+	archive *archive.Store
 }
 
 func (p pinned) View() *ledger.State { return p.state }
 
 // Archive hides the cluster's archive, so that each test chooses its own.
-func (pinned) Archive() *archive.Store { return nil }
+func (p pinned) Archive() *archive.Store { return p.archive }
 
 // caller calls an API without a network, as a local caller.
 type caller struct {
@@ -40,7 +41,7 @@ type caller struct {
 }
 
 func callerAt(t testing.TB, c *apitest.Cluster, state *ledger.State, h *history.Store, a *archive.Store) caller {
-	return caller{t, api.New(pinned{c, state}, api.Config{History: h, Archive: a})}
+	return caller{t, api.New(pinned{c, state, a}, api.Config{History: h})}
 }
 
 func (c caller) call(path string) *httptest.ResponseRecorder {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/archive"
 )
 
 // Backend is what the API asks of its node.
@@ -36,11 +37,11 @@ type Backend interface {
 	Status() NodeStatus
 
 	// Sessions are the signing sessions this node takes part in now.
-	Sessions() []Session
+	Sessions() []client.Session
 
 	// Signed are the finished signing sessions of a batch that this node took
 	// part in, ascending by attempt, input and turn.
-	Signed(batch uint64) []SignedSession
+	Signed(batch uint64) []client.SignedSession
 
 	// Sent are the transactions of a batch that the chain took from this node, as long
 	// as none of them is final.
@@ -56,25 +57,45 @@ type Backend interface {
 
 	// Sightings are what only this node saw at an account's addresses: deposits
 	// not yet counted, and what it ignores.
-	Sightings(account ledger.AccountID) []Sighting
+	Sightings(account ledger.AccountID) []client.Sighting
 
 	// SightingsOf are the sightings of one transaction or deposit id, at any deposit address.
-	SightingsOf(id string) []Sighting
+	SightingsOf(id string) []client.Sighting
 
-	// PaidTo is whom a transaction paid ether, and in which block, as this node's own
-	// endpoint has it; "" where it knows none such.
-	PaidTo(ctx context.Context, txid string) (to string, height uint64, err error)
+	// AddressesShown lets the node look for an account's deposits sooner, because the API has returned its addresses.
+	// The caller is named as for rate limits. It must not block.
+	AddressesShown(caller string, account ledger.AccountID)
+
+	// Archive holds the records that the ledger has archived. If it is nil, answers that need them are 503.
+	Archive() *archive.Store
+
+	// RelayCosign attests a guardian's signatures that the API has verified, and waits like Submit.
+	RelayCosign(ctx context.Context, c ledger.Cosign) (Outcome, error)
+
+	// RelayHeartbeat attests a guardian's heartbeat that the API has verified, and waits like Submit.
+	RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (Outcome, error)
+
+	// BroadcastRelease hands an escrow's release that the API has verified to the Bitcoin node. A *ReleaseRefused means
+	// that it was rejected.
+	BroadcastRelease(ctx context.Context, transaction []byte) error
+
+	// SolanaBlockhash returns a recent blockhash. Solana wallets give a page no access to the chain, so the node reads
+	// what they need in order to send a deposit.
+	SolanaBlockhash(ctx context.Context) (string, error)
+
+	// SolanaBalances returns the balances of an address in base units, by asset ID.
+	SolanaBalances(ctx context.Context, address string) (map[string]uint64, error)
+
+	// UnlistedBalance asks a token's contract on an EVM network for a holder's balance.
+	UnlistedBalance(ctx context.Context, chain, token, holder string) (ReportedBalance, error)
+
+	// PaidToOn returns the recipient and block height of a transaction that paid the native coin of an EVM network,
+	// according to this node's own endpoint. The recipient is empty if the endpoint knows no such transaction.
+	PaidToOn(ctx context.Context, chain, txid string) (to string, height uint64, err error)
 
 	// EstimateGas is what gas a payment needs now, by the same endpoint; 0: it
 	// would fail.
 	EstimateGas(ctx context.Context, ask ledger.GasAsk) (uint64, error)
-}
-
-// AddressObserver is an optional interface of a Backend, which can use it to look for deposits sooner.
-type AddressObserver interface {
-	// AddressesShown is called when the API returns an account's deposit addresses. The caller is named
-	// as for rate limits. It must not block.
-	AddressesShown(caller string, account ledger.AccountID)
 }
 
 // Outcome is what became of a submitted command.
@@ -124,7 +145,7 @@ type NodeStatus struct {
 	// Checkpoint is the newest certified head as HEIGHT:HEAD; empty: none yet. Pin adds
 	// :EPOCH:MEMBERS; empty: all headers are kept, and nobody needs it.
 	Checkpoint, Pin string
-	Chains          []ChainStatus
+	Chains          []client.LocalChain
 	// Programs are those of all nodes that get the log, as they say on their
 	// connections; RulesVotes are what members vote about new rules.
 	Programs   []client.Program
@@ -133,11 +154,3 @@ type NodeStatus struct {
 	// configuration without secrets, chain endpoints.
 	Operator map[string]any
 }
-
-// What a node tells of itself alone is shown as it is told.
-type (
-	ChainStatus   = client.LocalChain    // one chain as this node follows it
-	Session       = client.Session       // a signing session under way
-	SignedSession = client.SignedSession // a finished one
-	Sighting      = client.Sighting      // something at one of our addresses that the ledger has not counted; without Status
-)

@@ -122,7 +122,7 @@ func (v view) reportsTaproot(c ledger.ChainParam) bool {
 	})
 }
 
-func (v view) chains(st NodeStatus, local []ChainStatus) []client.Chain {
+func (v view) chains(st NodeStatus, local []client.LocalChain) []client.Chain {
 	out, able := []client.Chain{}, v.signers(st)
 	for _, c := range v.Chains {
 		tip, _ := v.Tips.Get(c.Name)

@@ -20,15 +20,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// EscrowRelay is an optional interface of a Backend that passes on what guardians and borrowers have signed.
-// The API verifies everything before it calls a method.
-type EscrowRelay interface {
-	// RelayCosign attests a guardian's signatures, and waits like Submit.
-	RelayCosign(ctx context.Context, c ledger.Cosign) (Outcome, error)
-	// BroadcastRelease hands a transaction to the Bitcoin node. A *ReleaseRefused means that it was rejected.
-	BroadcastRelease(ctx context.Context, transaction []byte) error
-}
-
 // ReleaseRefused is a Bitcoin node's rejection of a release.
 type ReleaseRefused struct {
 	Reason string // for the borrower, so it must not name the endpoint
@@ -124,17 +115,17 @@ func cosignOf(b client.EscrowSignatures) (c ledger.Cosign, err error) {
 
 // relayCosign puts valid signatures into the log.
 func (s *server) relayCosign(ctx context.Context, c ledger.Cosign) (ledger.Code, error) {
-	return s.relayInTurn(ctx, s.relay != nil, func(ctx context.Context) (Outcome, error) {
+	return s.relayInTurn(ctx, func(ctx context.Context) (Outcome, error) {
 		if wanted, code := s.view().WantsCosign(c); !wanted {
 			return Outcome{Code: code}, nil
 		}
-		return s.relay.RelayCosign(ctx, c)
+		return s.b.RelayCosign(ctx, c)
 	})
 }
 
 // relayInTurn runs one relay at a time, so that each can check that no copy of its message has entered the log.
-func (s *server) relayInTurn(ctx context.Context, supported bool, relay func(context.Context) (Outcome, error)) (ledger.Code, error) {
-	if !supported || !s.view().Epoch().Has(s.b.Status().Member) {
+func (s *server) relayInTurn(ctx context.Context, relay func(context.Context) (Outcome, error)) (ledger.Code, error) {
+	if !s.view().Epoch().Has(s.b.Status().Member) {
 		return "", s.rejection(unavailable, "only a member relays a guardian's signatures: try another node")
 	}
 	defer admission.Idle(ctx)()
@@ -163,10 +154,7 @@ func (s *server) postRelease(ctx context.Context, in *releaseInput) (*reply[clie
 	if err := s.checkRelease(ctx, v, tx); err != nil {
 		return nil, s.answer(err)
 	}
-	err = errors.ErrUnsupported
-	if s.relay != nil {
-		err = s.askEndpoint(ctx, func(ctx context.Context) error { return s.relay.BroadcastRelease(ctx, raw) })
-	}
+	err = s.askEndpoint(ctx, func(ctx context.Context) error { return s.b.BroadcastRelease(ctx, raw) })
 	if refused, ok := errors.AsType[*ReleaseRefused](err); ok {
 		return nil, s.rejection(ledger.NotAllowed, "%s", refused)
 	}

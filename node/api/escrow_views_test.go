@@ -111,10 +111,10 @@ func TestAnEscrowRepaymentThatIsADayLateLeavesNoDebt(t *testing.T) {
 func TestIncomingCollateralIsNotAskedForAgain(t *testing.T) {
 	w := serveEscrows(t)
 	at := w.open(w.ask()).loan().Address
-	var seen []api.Sighting
+	var seen []client.Sighting
 	for i, want := range []string{"40000000 action_required", " confirming"} {
-		seen = append(seen, api.Sighting{Chain: "btc", Address: at, Asset: "btc", TxID: fmt.Sprintf("%064x:0", 0xab+i), Amount: "60000000", Height: 113, Confirmations: 1, Required: 6})
-		w.Note(nil, nil, map[ledger.AccountID][]api.Sighting{w.id: seen})
+		seen = append(seen, client.Sighting{Chain: "btc", Address: at, Asset: "btc", TxID: fmt.Sprintf("%064x:0", 0xab+i), Amount: "60000000", Height: 113, Confirmations: 1, Required: 6})
+		w.Note(nil, nil, map[ledger.AccountID][]client.Sighting{w.id: seen})
 		if e := w.loan(); e.Missing+" "+e.Status != want || len(e.Local) != i+1 {
 			t.Errorf("after %d transfers: %+v", i+1, e)
 		}

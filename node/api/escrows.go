@@ -145,7 +145,7 @@ func (v view) escrowCoins(e ledger.Escrow) []client.EscrowCoin {
 }
 
 // escrowOf returns an account's escrow loan, or nil if it is another kind of account.
-func (v view) escrowOf(id ledger.AccountID, seen []Sighting) *client.Escrow {
+func (v view) escrowOf(id ledger.AccountID, seen []client.Sighting) *client.Escrow {
 	if e, ok := v.Escrows.Get(id); ok {
 		return new(v.escrowLoan(e, seen))
 	}
@@ -153,7 +153,7 @@ func (v view) escrowOf(id ledger.AccountID, seen []Sighting) *client.Escrow {
 }
 
 // incomingCoins returns the transfers that this node has seen, and that will be recorded once they are final.
-func incomingCoins(e ledger.Escrow, seen []Sighting) (coins []escrow.Coin) {
+func incomingCoins(e ledger.Escrow, seen []client.Sighting) (coins []escrow.Coin) {
 	for _, x := range seen {
 		sats, err := strconv.ParseUint(x.Amount, 10, 64)
 		if err == nil && x.Address == e.Address && x.Ignored == "" && sats >= escrow.MinCoin {
@@ -163,7 +163,7 @@ func incomingCoins(e ledger.Escrow, seen []Sighting) (coins []escrow.Coin) {
 	return coins
 }
 
-func (v view) escrowLoan(e ledger.Escrow, seen []Sighting) client.Escrow {
+func (v view) escrowLoan(e ledger.Escrow, seen []client.Sighting) client.Escrow {
 	t, height := e.Contract.Terms, v.bitcoinHeight()
 	var balance, releasable uint64
 	for _, k := range v.CoinsOfEscrow(e.ID()) {

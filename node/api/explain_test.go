@@ -283,7 +283,7 @@ func TestWhyADepositWaits(t *testing.T) {
 	tx := strings.Repeat("ab", 32)
 
 	see := func(height, have uint64, ignored string) {
-		w.Note(nil, nil, map[string][]api.Sighting{id: {{
+		w.Note(nil, nil, map[string][]client.Sighting{id: {{
 			Chain: "btc", Address: address("btc"), Asset: "btc", TxID: tx, Amount: "20000", Height: height, Confirmations: have, Required: 2, Ignored: ignored,
 		}}})
 	}
@@ -303,7 +303,7 @@ func TestWhyADepositWaits(t *testing.T) {
 	if y := why(tx+":0", id); y.Status != "action_required" || !strings.Contains(y.Detail, "unlisted token") {
 		t.Errorf("ignored: %+v", y)
 	}
-	w.Note(nil, nil, map[string][]api.Sighting{id: {
+	w.Note(nil, nil, map[string][]client.Sighting{id: {
 		{Chain: "btc", Address: address("btc"), Asset: "btc", TxID: tx + ":1", Amount: "1", Height: 100, Required: 2},
 		{Chain: "eth", Address: address("eth"), Asset: "eth", TxID: address("eth") + "@5", Amount: "3", Shortfall: &client.Short{Minimum: "9", Found: "3", Missing: "6", TopUp: true}},
 	}})

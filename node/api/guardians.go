@@ -9,12 +9,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// HeartbeatRelay is an optional interface of a Backend that passes on guardians' heartbeats.
-type HeartbeatRelay interface {
-	// RelayHeartbeat attests a heartbeat that the API has verified, and waits like Submit.
-	RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (Outcome, error)
-}
-
 func (s *server) heartbeats(api huma.API) {
 	huma.Register(api, huma.Operation{
 		OperationID: "post-guardian-heartbeat", Method: http.MethodPost, Path: "/v1/guardians/heartbeats",
@@ -61,11 +55,11 @@ func (s *server) relayHeartbeat(ctx context.Context, h ledger.Heartbeat) (ledger
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*postWait)
 	defer cancel()
-	return s.relayInTurn(ctx, s.heartbeatRelay != nil, func(ctx context.Context) (Outcome, error) {
+	return s.relayInTurn(ctx, func(ctx context.Context) (Outcome, error) {
 		if code := s.view().CheckHeartbeat(h); code != ledger.OK {
 			return Outcome{Code: code}, nil
 		}
-		return s.heartbeatRelay.RelayHeartbeat(ctx, h)
+		return s.b.RelayHeartbeat(ctx, h)
 	})
 }
 

@@ -67,9 +67,9 @@ func (m metered) ReadIndex(ctx context.Context) (uint64, error) {
 	return m.Backend.ReadIndex(ctx)
 }
 
-func (m metered) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
+func (m metered) PaidToOn(ctx context.Context, chain, txid string) (to string, height uint64, err error) {
 	err = m.askEndpoint(ctx, func(ctx context.Context) (err error) {
-		to, height, err = m.Backend.PaidTo(ctx, txid)
+		to, height, err = m.Backend.PaidToOn(ctx, chain, txid)
 		return err
 	})
 	return to, height, err

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"math/big"
 	"slices"
@@ -13,34 +12,11 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// EVMReader is an optional interface of a Backend that reads any listed EVM network through the node's endpoints.
-type EVMReader interface {
-	// PaidToOn is Backend.PaidTo for any EVM network.
-	PaidToOn(ctx context.Context, chain, txid string) (to string, height uint64, err error)
-	// UnlistedBalance asks a token's contract for a holder's balance.
-	UnlistedBalance(ctx context.Context, chain, token, holder string) (ReportedBalance, error)
-}
-
 // ReportedBalance is what the contract of an unlisted token reports about one holder. None of it can be trusted.
 type ReportedBalance struct {
 	Units    *big.Int // nil if the contract reports no balance
 	Symbol   string   // any bytes
 	Decimals *uint8   // nil if the contract reports none
-}
-
-// paidTo returns the recipient and block height of a transaction that paid the native coin of an EVM network.
-func (s *server) paidTo(ctx context.Context, chain, txid string) (to string, height uint64, err error) {
-	switch {
-	case chain == ledger.Ethereum:
-		return s.b.PaidTo(ctx, txid)
-	case s.evm == nil:
-		return "", 0, nil
-	}
-	err = s.askEndpoint(ctx, func(ctx context.Context) (err error) {
-		to, height, err = s.evm.PaidToOn(ctx, chain, txid)
-		return err
-	})
-	return to, height, err
 }
 
 // walletAddress reads the address of a wallet that signs. An account's ID depends on its wallet's chain ID, so an

@@ -12,7 +12,6 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -187,7 +186,7 @@ func TestAnUnlistedTokenIsFoundByItsTransaction(t *testing.T) {
 	w, account := openOnAllChains(t, ledger.NewestRules)
 	at, _ := w.View().AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
 	txid, seen := "0x"+strings.Repeat("ab", 32), time.Unix(1_600_000_000, 0).UTC()
-	w.Note(nil, nil, map[ledger.AccountID][]api.Sighting{
+	w.Note(nil, nil, map[ledger.AccountID][]client.Sighting{
 		account: {{Chain: ledger.Ethereum, Address: at.Address, TxID: txid, Token: payee, Ignored: "unlisted token " + payee, FirstSeen: seen}},
 	})
 	if f := w.found(txid); f.Kind != "ignored" || f.Account != account || !strings.Contains(f.Detail, payee) {

@@ -31,7 +31,7 @@ func TestPublicAnswersTellNothingOfOperators(t *testing.T) {
 	id := w.borrower()
 	w.Change(func(s *api.NodeStatus) {
 		s.Operator = map[string]any{"bitcoin": secretEndpoint, "peer": "/ip4/127.0.0.1/tcp/4101"}
-		s.Chains = []api.ChainStatus{{Name: "btc", Height: 7}}
+		s.Chains = []client.LocalChain{{Name: "btc", Height: 7}}
 	})
 	for _, path := range []string{
 		"/v1/cluster", "/v1/members", "/v1/chains", "/v1/status", "/v1/sessions", "/v1/pools", "/v1/pools/btc", "/v1/assets",
@@ -244,9 +244,9 @@ func TestWhyAndLocalSessions(t *testing.T) {
 	}
 	since := time.Date(2026, 11, 21, 2, 0, 0, 0, time.UTC)
 	w.Note(
-		[]api.Session{{Session: "9f2c", Batch: o.Batch, Parties: []string{"node-1", "node-2", "node-4"}, Round: 3, Turn: 1, Waiting: []string{"node-4"}, Since: since}},
-		map[uint64][]api.SignedSession{o.Batch: {{Session: "9f2b", Parties: []string{"node-1", "node-2", "node-3"}, TxID: "0xab"}}},
-		map[ledger.AccountID][]api.Sighting{id: {{Chain: "eth", Token: payee, Ignored: "token is not listed"}, {Chain: "btc", Asset: "btc", Amount: "5", Required: 2}}},
+		[]client.Session{{Session: "9f2c", Batch: o.Batch, Parties: []string{"node-1", "node-2", "node-4"}, Round: 3, Turn: 1, Waiting: []string{"node-4"}, Since: since}},
+		map[uint64][]client.SignedSession{o.Batch: {{Session: "9f2b", Parties: []string{"node-1", "node-2", "node-3"}, TxID: "0xab"}}},
+		map[ledger.AccountID][]client.Sighting{id: {{Chain: "eth", Token: payee, Ignored: "token is not listed"}, {Chain: "btc", Asset: "btc", Amount: "5", Required: 2}}},
 	)
 	why, err = w.client.Why(w.ctx, r.Outflow)
 	if err != nil || why.Session != "9f2c" || *why.Attempt != 0 || *why.Turn != 1 || len(why.WaitingFor) != 1 ||
@@ -436,7 +436,7 @@ func TestPanicsAreProblemsWithAnID(t *testing.T) {
 
 type panics struct{ *apitest.Cluster }
 
-func (panics) Sessions() []api.Session { panic("boom") }
+func (panics) Sessions() []client.Session { panic("boom") }
 
 func TestBoundRefusesNothingAndHoldsBack(t *testing.T) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")

@@ -296,7 +296,7 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 }
 
 func (s *server) findEtherOn(ctx context.Context, v view, chain, txid string) (f client.Find, ok bool, err error) {
-	to, height, err := s.paidTo(ctx, chain, txid)
+	to, height, err := s.b.PaidToOn(ctx, chain, txid)
 	if err != nil {
 		s.log.Debug("api: transaction lookup failed", "chain", chain, "txid", txid, "err", err)
 		return f, false, nil

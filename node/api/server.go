@@ -57,9 +57,6 @@ type Config struct {
 	Web map[string]http.Handler
 	// LogArchive is served to guardians. If it is nil, the route answers 404.
 	LogArchive LogArchive
-	// Archive holds the records that the ledger has archived. If it is nil, the backend's method
-	// Archive is used. Without either, answers that need those records are 503.
-	Archive *archive.Store
 	// Contacts are published with the list of members.
 	Contacts []client.Contact
 }
@@ -73,13 +70,7 @@ type server struct {
 
 	contacts []client.Contact
 
-	addresses AddressObserver // nil: the backend is none
-	solana    SolanaReader    // nil if the backend does not implement it
-	evm       EVMReader       // nil if the backend does not implement it
-
-	relay          EscrowRelay    // nil if the backend does not implement it
-	heartbeatRelay HeartbeatRelay // nil if the backend does not implement it
-	relaying       chan struct{}  // full while a guardian's signatures are on their way to the log
+	relaying chan struct{} // full while a guardian's signatures are on their way to the log
 
 	// askEndpoint calls the node's chain endpoint within the limits that all such calls share.
 	askEndpoint func(ctx context.Context, ask func(context.Context) error) error
@@ -163,20 +154,12 @@ func build(b Backend, cfg Config, title string) (*server, *routeTable, huma.API)
 func newServer(b Backend, cfg Config) *server {
 	m := newMetered(b)
 	s := &server{
-		b: m, askEndpoint: m.askEndpoint, log: cfg.Log, history: cfg.History, contacts: cfg.Contacts, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
+		b: m, askEndpoint: m.askEndpoint, log: cfg.Log, history: cfg.History, contacts: cfg.Contacts, archive: b.Archive(), posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
 		flights: map[ledger.Hash]*flight{}, relaying: make(chan struct{}, 1),
 	}
-	if own, ok := b.(interface{ Archive() *archive.Store }); ok && s.archive == nil {
-		s.archive = own.Archive()
-	}
-	s.addresses, _ = b.(AddressObserver)
-	s.solana, _ = b.(SolanaReader)
-	s.evm, _ = b.(EVMReader)
-	s.relay, _ = b.(EscrowRelay)
-	s.heartbeatRelay, _ = b.(HeartbeatRelay)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

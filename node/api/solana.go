@@ -15,15 +15,6 @@ import (
 	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
-// SolanaReader is an optional interface of a Backend. Solana wallets give a page no access to the
-// chain, so the node reads for them what they need in order to send a deposit.
-type SolanaReader interface {
-	// SolanaBlockhash returns a recent blockhash.
-	SolanaBlockhash(ctx context.Context) (string, error)
-	// SolanaBalances returns the balances of an address in base units, by asset ID.
-	SolanaBalances(ctx context.Context, address string) (map[string]uint64, error)
-}
-
 // Each call of a Solana route is one request to an endpoint that the operator may pay for. A route
 // adds at most 8,760 calls a day to the 49,000 that a node makes at rest. Each route has its own
 // allowance, so that pages that refresh a balance cannot keep anyone from sending.
@@ -49,7 +40,7 @@ func (s *server) solanaWallets(api huma.API) {
 func (r solanaRoute) blockhash(ctx context.Context, _ view, _ *ReadInput) (*client.SolanaBlockhash, error) {
 	out := &client.SolanaBlockhash{}
 	err := r.askEndpoint(ctx, func(ctx context.Context) (err error) {
-		out.Blockhash, err = r.solana.SolanaBlockhash(ctx)
+		out.Blockhash, err = r.b.SolanaBlockhash(ctx)
 		return err
 	})
 	return out, err
@@ -66,7 +57,7 @@ func (r solanaRoute) balances(ctx context.Context, _ view, in *solanaBalancesInp
 	}
 	out := &client.SolanaBalances{Balances: []client.SolanaBalance{}}
 	err := r.askEndpoint(ctx, func(ctx context.Context) error {
-		held, err := r.solana.SolanaBalances(ctx, in.Address)
+		held, err := r.b.SolanaBalances(ctx, in.Address)
 		for _, asset := range slices.Sorted(maps.Keys(held)) {
 			out.Balances = append(out.Balances, client.SolanaBalance{Asset: asset, Amount: strconv.FormatUint(held[asset], 10)})
 		}
@@ -90,7 +81,7 @@ func (r solanaRoute) askEndpoint(ctx context.Context, ask func(context.Context) 
 	defer admission.Idle(ctx)()
 	ctx, cancel := context.WithTimeout(ctx, postWait)
 	defer cancel()
-	if r.solana == nil || ask(ctx) != nil {
+	if ask(ctx) != nil {
 		p := r.problem(unavailable, "")
 		p.Detail = "this node cannot read the Solana chain at the moment: try another node"
 		return p

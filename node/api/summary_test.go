@@ -10,7 +10,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
@@ -139,12 +138,12 @@ func TestSummaryOfARefundedPayout(t *testing.T) {
 func TestDepositsReportTheDepthOfCollateral(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
-	var seen []api.Sighting
+	var seen []client.Sighting
 	for _, purpose := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
 		at, _ := w.View().AddressOf(id, "btc", purpose)
-		seen = append(seen, api.Sighting{Chain: "btc", Asset: "btc", Address: at.Address, TxID: fmt.Sprint("tx:", purpose), Amount: "500000", Required: 2})
+		seen = append(seen, client.Sighting{Chain: "btc", Asset: "btc", Address: at.Address, TxID: fmt.Sprint("tx:", purpose), Amount: "500000", Required: 2})
 	}
-	w.Note(nil, nil, map[ledger.AccountID][]api.Sighting{id: seen})
+	w.Note(nil, nil, map[ledger.AccountID][]client.Sighting{id: seen})
 	l := check(w.client.Activities(w.ctx, id, "", 10))(t)
 	for i, x := range []client.Activity{l.Activities[0], l.Local[0], l.Local[1]} {
 		if want := []uint64{6, 6, 0}[i]; x.Required != 2 || x.CollateralDepth != want {

@@ -31,7 +31,7 @@ func (s *server) unlistedTokens(_ context.Context, _ view, in *accountInput) (*c
 	out := &client.UnlistedTokens{Tokens: []client.UnlistedToken{}}
 	out.SetAsOf(v.Height)
 	seen = slices.Clone(seen)
-	slices.SortStableFunc(seen, func(a, b Sighting) int { return b.FirstSeen.Compare(a.FirstSeen) })
+	slices.SortStableFunc(seen, func(a, b client.Sighting) int { return b.FirstSeen.Compare(a.FirstSeen) })
 	for _, x := range seen {
 		same := func(t client.UnlistedToken) bool {
 			return t.Chain == x.Chain && t.Address == x.Address && t.Token == x.Token
@@ -90,16 +90,14 @@ func (s *server) tokenBalance(ctx context.Context, v view, in *holdingInput) (*c
 		return nil, err
 	}
 	var reported ReportedBalance
-	if s.evm != nil {
-		err = s.askEndpoint(ctx, func(ctx context.Context) (err error) {
-			reported, err = s.evm.UnlistedBalance(ctx, h.Chain, h.Token, h.Address)
-			return err
-		})
-	}
+	err = s.askEndpoint(ctx, func(ctx context.Context) (err error) {
+		reported, err = s.b.UnlistedBalance(ctx, h.Chain, h.Token, h.Address)
+		return err
+	})
 	switch {
 	case errors.Is(err, errEndpointLimit):
 		return nil, s.tooMany("calls to the node's chain endpoint", time.Second)
-	case err != nil || s.evm == nil:
+	case err != nil:
 		p := s.problem(unavailable, "")
 		p.Detail = "this node cannot read the token's balance at the moment: try another node"
 		return nil, p

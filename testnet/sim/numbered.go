@@ -576,3 +576,10 @@ func (c *numbered) estimate(v chains.View, ask ledger.GasAsk) uint64 {
 	}
 	return lamports
 }
+
+func (*numbered) Reach(context.Context) error { return nil }
+
+// Confirms is never decisive, because a simulated chain has one endpoint.
+func (*numbered) Confirms(context.Context, chains.View, chains.Observations) (bool, error) {
+	return true, nil
+}

@@ -93,13 +93,13 @@ func (c *Cluster) Status() api.NodeStatus {
 
 // Sessions, Signed, Sent and Sightings are what Note said.
 
-func (c *Cluster) Sessions() []api.Session {
+func (c *Cluster) Sessions() []client.Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.running
 }
 
-func (c *Cluster) Signed(batch uint64) []api.SignedSession {
+func (c *Cluster) Signed(batch uint64) []client.SignedSession {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.signed[batch]
@@ -111,14 +111,14 @@ func (c *Cluster) Sent(batch uint64) []client.SentTransaction {
 	return c.sent[batch]
 }
 
-func (c *Cluster) Sightings(account ledger.AccountID) []api.Sighting {
+func (c *Cluster) Sightings(account ledger.AccountID) []client.Sighting {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.seen[account]
 }
 
 // SightingsOf searches what Note was given.
-func (c *Cluster) SightingsOf(id string) (out []api.Sighting) {
+func (c *Cluster) SightingsOf(id string) (out []client.Sighting) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, seen := range c.seen {
@@ -201,4 +201,17 @@ func (m member) KeyShares(context.Context, bool) (client.KeyShares, error) {
 func (m member) Say(_ context.Context, kind ledger.Kind, body any) (api.Outcome, error) {
 	code := m.say(m.members[m.i], kind, body)
 	return api.Outcome{Height: m.View().Height, Code: code}, nil
+}
+
+// AddressesShown does nothing, because this cluster polls no chain.
+func (*Cluster) AddressesShown(string, ledger.AccountID) {}
+
+var errNoSolanaEndpoint = errors.New("the test cluster has no Solana endpoint")
+
+// SolanaBlockhash fails like a node without a Solana endpoint.
+func (*Cluster) SolanaBlockhash(context.Context) (string, error) { return "", errNoSolanaEndpoint }
+
+// SolanaBalances fails like a node without a Solana endpoint.
+func (*Cluster) SolanaBalances(context.Context, string) (map[string]uint64, error) {
+	return nil, errNoSolanaEndpoint
 }

@@ -55,10 +55,10 @@ type Cluster struct {
 	blocks  uint64
 	stop    *stop
 	status  api.NodeStatus
-	running []api.Session
-	signed  map[uint64][]api.SignedSession
+	running []client.Session
+	signed  map[uint64][]client.SignedSession
 	sent    map[uint64][]client.SentTransaction
-	seen    map[ledger.AccountID][]api.Sighting
+	seen    map[ledger.AccountID][]client.Sighting
 	paid    map[string]payment // ether, by transaction
 
 	releases [][]byte // of escrows, as broadcast
@@ -99,7 +99,7 @@ func of(t testing.TB, g ledger.Genesis) *Cluster {
 	t.Helper()
 	c := &Cluster{
 		t: t, genesis: g, applied: make(chan struct{}), blocks: 100,
-		signed: map[uint64][]api.SignedSession{}, seen: map[ledger.AccountID][]api.Sighting{}, paid: map[string]payment{},
+		signed: map[uint64][]client.SignedSession{}, seen: map[ledger.AccountID][]client.Sighting{}, paid: map[string]payment{},
 		status: api.NodeStatus{Name: "node-1", Version: "test", Role: "leader", Leader: "node-1"},
 	}
 	keys, members := seeds.Members(4, "operator node-")
@@ -494,7 +494,7 @@ func (c *Cluster) Send(batch uint64, taken ...client.SentTransaction) {
 }
 
 // Note adds sessions and sightings that only this node knows.
-func (c *Cluster) Note(running []api.Session, signed map[uint64][]api.SignedSession, seen map[ledger.AccountID][]api.Sighting) {
+func (c *Cluster) Note(running []client.Session, signed map[uint64][]client.SignedSession, seen map[ledger.AccountID][]client.Sighting) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running, c.signed, c.seen = running, signed, seen

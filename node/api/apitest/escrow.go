@@ -21,8 +21,6 @@ import (
 //	RepayEscrow                     the repayment and the permits; then a release, and SpendEscrowCoin
 //	MoveBitcoinPrice, a Liquidate   then CollectEscrow, which is CosignEscrow, SignEscrow and the finality
 
-var _ api.EscrowRelay = (*Cluster)(nil)
-
 // EscrowGuardians returns the keys of the three guardians of WithEscrows, ascending.
 func EscrowGuardians() (keys []string) {
 	keys, _ = seeds.EscrowGuardians(3)
@@ -168,12 +166,12 @@ func (c *Cluster) MoveBitcoinPrice(usd uint64) {
 	}
 }
 
-// RelayCosign implements api.EscrowRelay. Hold and Stall apply to it.
+// RelayCosign implements api.Backend. Hold and Stall apply to it.
 func (c *Cluster) RelayCosign(ctx context.Context, cosign ledger.Cosign) (api.Outcome, error) {
 	return c.relay(ctx, ledger.KindCosign, cosign)
 }
 
-// RelayHeartbeat implements api.HeartbeatRelay. Hold and Stall apply to it.
+// RelayHeartbeat implements api.Backend. Hold and Stall apply to it.
 func (c *Cluster) RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (api.Outcome, error) {
 	return c.relay(ctx, ledger.KindHeartbeat, h)
 }
@@ -194,7 +192,7 @@ func (c *Cluster) relay(ctx context.Context, kind ledger.Kind, body any) (api.Ou
 	return c.Member(0).Say(ctx, kind, body)
 }
 
-// BroadcastRelease implements api.EscrowRelay. It only records the transaction for Releases.
+// BroadcastRelease implements api.Backend. It only records the transaction for Releases.
 func (c *Cluster) BroadcastRelease(_ context.Context, transaction []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

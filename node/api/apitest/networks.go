@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // The network that WithBase adds, and the token of SendUnlisted.
@@ -23,8 +24,6 @@ const (
 	BaseUSDC      = Token
 	UnlistedToken = "0xfB6916095ca1df60bB79Ce92cE3Ea74c37c5d359"
 )
-
-var _ api.EVMReader = (*Cluster)(nil)
 
 // WithBase lists an OP Stack rollup named base, with pools for eth.base and usdc.base. NewWithKeys, Wait and
 // Deposit then serve that network too.
@@ -86,9 +85,9 @@ func (c *Cluster) SendUnlisted(account, chain string, units uint64) string {
 	defer c.mu.Unlock()
 	c.blocks++
 	if c.seen == nil {
-		c.seen = map[ledger.AccountID][]api.Sighting{}
+		c.seen = map[ledger.AccountID][]client.Sighting{}
 	}
-	c.seen[account] = append(slices.Clip(c.seen[account]), api.Sighting{
+	c.seen[account] = append(slices.Clip(c.seen[account]), client.Sighting{
 		Chain: chain, Address: w.Address, Token: UnlistedToken, TxID: fmt.Sprintf("0x%064x", c.blocks),
 		Ignored: "unlisted token " + UnlistedToken, FirstSeen: time.UnixMilli(int64(v.Millis)).UTC(),
 	})

@@ -3,7 +3,6 @@
 package adapters
 
 import (
-	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -17,16 +16,6 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Adapter is the adapter for one endpoint of a chain.
-type Adapter interface {
-	chains.Chain
-	// Reach checks that the endpoint answers and belongs to the right network.
-	Reach(context.Context) error
-	// Confirms reports whether the endpoint agrees with what another endpoint observed. It returns
-	// chains.ErrBehind if the endpoint says that it is still syncing.
-	Confirms(context.Context, chains.View, chains.Observations) (bool, error)
-}
-
 // Endpoint is the address of a chain node, with its credentials.
 type Endpoint struct {
 	Name     string // of the chain, as in the genesis
@@ -37,7 +26,7 @@ type Endpoint struct {
 }
 
 // Open returns the adapter for an endpoint without contacting it. To support another chain, add a case here.
-func Open(e Endpoint, p ledger.ChainParam, assets []ledger.AssetParam) (Adapter, error) {
+func Open(e Endpoint, p ledger.ChainParam, assets []ledger.AssetParam) (chains.Chain, error) {
 	at, err := e.resolve()
 	if err != nil {
 		return nil, fmt.Errorf("chain %s: %w", e.Name, err)

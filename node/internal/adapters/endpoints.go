@@ -22,7 +22,7 @@ import (
 // is syncing, or for standsAfter has lacked the others' blocks and shown no new one. If all others are disregarded,
 // the remaining endpoint is trusted alone.
 type endpoints struct {
-	chains.Chain // for Build, Reads and Finish, which contact no endpoint
+	chains.Chain // the first endpoint, for the methods that involve no second one
 
 	mu   sync.Mutex
 	all  []*source
@@ -30,7 +30,7 @@ type endpoints struct {
 }
 
 type source struct {
-	Adapter
+	chains.Chain
 	head    uint64
 	missing time.Time // since when it lacks the others' blocks and shows no new one, or zero
 	down    time.Time // since when it has not responded, or zero
@@ -62,13 +62,13 @@ var ErrUnconfirmed = errors.New("no second endpoint of the chain confirms the fi
 type indexSharer interface{ ShareIndex(chains.Chain) }
 
 // Several combines the adapters of one chain.
-func Several(list []Adapter) chains.Chain {
+func Several(list []chains.Chain) chains.Chain {
 	e := &endpoints{Chain: list[0]}
 	for _, a := range list {
 		if s, ok := a.(indexSharer); ok {
 			s.ShareIndex(list[0])
 		}
-		e.all = append(e.all, &source{Adapter: a})
+		e.all = append(e.all, &source{Chain: a})
 	}
 	return e
 }
@@ -258,7 +258,7 @@ func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
 	err = errors.New("no endpoint of the chain can estimate fees")
 	for _, x := range slices.Concat(e.order()) {
-		if c, ok := x.Adapter.(Estimator); ok {
+		if c, ok := x.Chain.(Estimator); ok {
 			if need, err = c.Estimate(ctx, ask); err == nil {
 				break
 			}
@@ -270,7 +270,7 @@ func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint6
 // PaidTo asks the endpoints one after the other.
 func (e *endpoints) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	for _, x := range slices.Concat(e.order()) {
-		if c, ok := x.Adapter.(PayeeReader); ok {
+		if c, ok := x.Chain.(PayeeReader); ok {
 			if to, height, err = c.PaidTo(ctx, txid); err == nil && to != "" {
 				break
 			}
@@ -312,7 +312,7 @@ func Each(c chains.Chain) (all []chains.Chain) {
 		return []chains.Chain{c}
 	}
 	for _, x := range slices.Concat(several.order()) {
-		all = append(all, x.Adapter)
+		all = append(all, x.Chain)
 	}
 	return all
 }

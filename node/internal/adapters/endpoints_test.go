@@ -17,7 +17,7 @@ import (
 
 // rentedNode serves a chain of hashes, unless it is down.
 type rentedNode struct {
-	Adapter
+	chains.Chain
 	chain   []string
 	down    error
 	syncing bool
@@ -55,7 +55,7 @@ func (r *rentedNode) Broadcast(context.Context, []byte) error {
 func TestSeveralEndpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
-		e := Several([]Adapter{a, b}).(*endpoints)
+		e := Several([]chains.Chain{a, b}).(*endpoints)
 		var cur chains.Cursor
 		grow := func(branch string, of ...*rentedNode) {
 			for _, r := range of {
@@ -136,7 +136,7 @@ func TestSeveralEndpoints(t *testing.T) {
 func TestLyingEndpointIsNotBelievedBetweenTwoBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		honest, liar := &rentedNode{chain: []string{"0", "1"}}, &rentedNode{chain: []string{"0", "1"}}
-		e := Several([]Adapter{honest, liar}).(*endpoints)
+		e := Several([]chains.Chain{honest, liar}).(*endpoints)
 		var cur chains.Cursor
 		for began := time.Now(); time.Since(began) < 5*time.Hour; time.Sleep(10 * time.Second) {
 			o, next, err := e.Watch(t.Context(), chains.View{}, cur)
@@ -166,7 +166,7 @@ func (s steppingNode) Watch(ctx context.Context, v chains.View, c chains.Cursor)
 func TestLyingEndpointDoesNotOutlastOneThatGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		honest, liar := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
-		e := Several([]Adapter{steppingNode{honest}, steppingNode{liar}}).(*endpoints)
+		e := Several([]chains.Chain{steppingNode{honest}, steppingNode{liar}}).(*endpoints)
 		var cur chains.Cursor
 		for began := time.Now(); time.Since(began) < 2*standsAfter; time.Sleep(time.Minute) {
 			honest.chain = append(honest.chain, fmt.Sprint(len(honest.chain)))
@@ -184,7 +184,7 @@ func TestLyingEndpointDoesNotOutlastOneThatGrows(t *testing.T) {
 
 // indexedNode records whose index it uses.
 type indexedNode struct {
-	Adapter
+	chains.Chain
 	shares chains.Chain
 }
 
@@ -192,7 +192,7 @@ func (n *indexedNode) ShareIndex(other chains.Chain) { n.shares = other }
 
 func TestEndpointsShareOneIndex(t *testing.T) {
 	a, b, c := &indexedNode{}, &indexedNode{}, &indexedNode{}
-	Several([]Adapter{a, b, c})
+	Several([]chains.Chain{a, b, c})
 	if b.shares != a || c.shares != a {
 		t.Error("an endpoint keeps an index of its own")
 	}
@@ -201,7 +201,7 @@ func TestEndpointsShareOneIndex(t *testing.T) {
 		if _, shares := adapter.(indexSharer); err != nil || !shares {
 			t.Errorf("the adapter of %s cannot share its index: %v", name, err)
 		}
-		if index := chains.IndexOf(adapter); index == nil || chains.IndexOf(Several([]Adapter{adapter, a})) != index {
+		if index := chains.IndexOf(adapter); index == nil || chains.IndexOf(Several([]chains.Chain{adapter, a})) != index {
 			t.Errorf("the shared index of %s cannot be saved", name)
 		}
 	}
@@ -218,8 +218,8 @@ func (p *prunedNode) Watch(ctx context.Context, v chains.View, c chains.Cursor) 
 
 func TestStuckWorkMovesToAnotherEndpoint(t *testing.T) {
 	node := rentedNode{chain: []string{"0", "1"}}
-	for second, stuck := range map[Adapter]bool{&node: false, &prunedNode{node}: true} {
-		e := Several([]Adapter{&prunedNode{node}, second})
+	for second, stuck := range map[chains.Chain]bool{&node: false, &prunedNode{node}: true} {
+		e := Several([]chains.Chain{&prunedNode{node}, second})
 		for range 2 { // Each is first in turn.
 			if o, cur, err := e.Watch(t.Context(), chains.View{}, nil); err != nil || string(cur) != "1" || (o.Stuck != nil) != stuck {
 				t.Errorf("with %T: cursor %q, stuck: %v, %v", second, cur, o.Stuck, err)

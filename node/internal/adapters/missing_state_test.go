@@ -26,7 +26,7 @@ func (n *statelessNode) Confirms(context.Context, chains.View, chains.Observatio
 func TestEndpointWithoutStateFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := rentedNode{chain: []string{"0", "1"}}
-		e := Several([]Adapter{&statelessNode{node}, &node})
+		e := Several([]chains.Chain{&statelessNode{node}, &node})
 		for start := time.Now(); time.Since(start) < 2*downAfter; time.Sleep(15 * time.Second) {
 			if o, _, err := e.Watch(t.Context(), chains.View{}, nil); err != nil || (o.Stuck != nil) != (time.Since(start) < downAfter) {
 				t.Fatalf("after %s: %v, stuck: %v", time.Since(start), err, o.Stuck)

@@ -12,7 +12,7 @@ import (
 )
 
 // newChain returns the adapter of one endpoint.
-func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (adapters.Adapter, error) {
+func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (chains.Chain, error) {
 	return adapters.Open(adapters.Endpoint(c), p, assets)
 }
 
@@ -23,7 +23,7 @@ func OpenChains(c Config, g ledger.Genesis) (map[string]chains.Chain, error) {
 
 // OpenListedChains is OpenChains for a listing that the node has not stored.
 func OpenListedChains(c Config, l ledger.Listing) (map[string]chains.Chain, error) {
-	by := map[string][]adapters.Adapter{}
+	by := map[string][]chains.Chain{}
 	for _, x := range c.Chains {
 		if unlisted(l, x.Name) {
 			continue

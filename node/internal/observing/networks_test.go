@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
@@ -24,7 +24,7 @@ func TestAnUnreadChainGetsNoFeeReports(t *testing.T) {
 	if n.noteChain(plantest.Rollup, 1, chains.Observations{}, chains.ErrTransport); n.Picture(plantest.Rollup).Fee == nil {
 		t.Error("one failure ended the reports")
 	}
-	n.status[plantest.Rollup] = api.ChainStatus{Read: time.Now().Add(-2 * blindAfter)}
+	n.status[plantest.Rollup] = client.LocalChain{Read: time.Now().Add(-2 * blindAfter)}
 	if n.noteChain(plantest.Rollup, 1, chains.Observations{}, chains.ErrTransport); n.Picture(plantest.Rollup).Fee != nil {
 		t.Error("the old fee is still reported")
 	}

@@ -49,7 +49,7 @@ type Observer struct {
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
 	seenAt  map[string]uint64 // height of the ledger that the chain view was matched against
-	status  map[string]api.ChainStatus
+	status  map[string]client.LocalChain
 	ignored map[string]bool
 	rescans map[string]uint64 // by chain: the height from which the operator requested a rescan
 }
@@ -63,7 +63,7 @@ type scales interface {
 // for reconciliation.
 func NewObserver(m worker.Member, dir string, s scales) *Observer {
 	return &Observer{
-		Member: m, dir: dir, scales: s, seen: map[string]chains.Observations{}, seenAt: map[string]uint64{}, status: map[string]api.ChainStatus{},
+		Member: m, dir: dir, scales: s, seen: map[string]chains.Observations{}, seenAt: map[string]uint64{}, status: map[string]client.LocalChain{},
 		ignored: map[string]bool{}, rescans: map[string]uint64{},
 	}
 }
@@ -92,7 +92,7 @@ func (n *Observer) Picture(chain string) chains.Observations {
 }
 
 // Status returns, by chain, how far this node has read it and whether reading fails.
-func (n *Observer) Status() map[string]api.ChainStatus {
+func (n *Observer) Status() map[string]client.LocalChain {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.status)
@@ -380,7 +380,7 @@ func (n *Observer) Forget(chain string) {
 }
 
 // Sightings returns the transfers to an account's addresses that this node has seen and the ledger has not counted.
-func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
+func (n *Observer) Sightings(account ledger.AccountID) []client.Sighting {
 	v := n.View()
 	e, escrowed := v.Escrows.Get(account)
 	ours := map[string]bool{}
@@ -394,7 +394,7 @@ func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var out []api.Sighting
+	var out []client.Sighting
 	for _, c := range v.Chains {
 		o := n.seen[c.Name]
 		for _, in := range o.Inflows {
@@ -412,7 +412,7 @@ func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 		}
 		for _, i := range o.Ignored {
 			if _, recorded := i.Token(); !recorded && ours[c.Name+"/"+i.Address] {
-				out = append(out, api.Sighting{Chain: c.Name, Address: i.Address, TxID: i.TxID, Ignored: i.Reason})
+				out = append(out, client.Sighting{Chain: c.Name, Address: i.Address, TxID: i.TxID, Ignored: i.Reason})
 			}
 		}
 	}
@@ -421,7 +421,7 @@ func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 
 // sighting describes a deposit that this node has seen. The fact of a native deposit contains the total that its
 // address has ever received, so the part that the ledger has counted is subtracted.
-func sighting(v *ledger.State, in chains.Seen) api.Sighting {
+func sighting(v *ledger.State, in chains.Seen) client.Sighting {
 	f := in.Fact
 	amount := f.Amount
 	if f.ID == ledger.NativeIDOn(f.Chain, f.Address, f.Height) {
@@ -431,7 +431,7 @@ func sighting(v *ledger.State, in chains.Seen) api.Sighting {
 		}
 	}
 	total, _ := amount.Uint64()
-	return api.Sighting{
+	return client.Sighting{
 		Chain: f.Chain, Address: f.Address, Asset: f.Asset, TxID: f.ID, Amount: amount.String(),
 		Height: f.Height, Confirmations: in.Depth, Required: v.InflowDepth(f.Chain, total),
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
@@ -43,14 +43,14 @@ func TestRescanIsTakenOnce(t *testing.T) {
 // reported to the operator.
 func TestEndpointsThatDiffer(t *testing.T) {
 	n := NewObserver(workertest.At(nil), "", nil)
-	n.status["eth"] = api.ChainStatus{Read: time.Now()}
+	n.status["eth"] = client.LocalChain{Read: time.Now()}
 	for _, err := range []error{adapters.ErrUnconfirmed, chains.ErrBehind} {
 		n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, err))
 		if got := n.status["eth"].Failing; got != "" {
 			t.Errorf("at once: %q", got)
 		}
 	}
-	n.status["eth"] = api.ChainStatus{Read: time.Now().Add(-blindAfter)}
+	n.status["eth"] = client.LocalChain{Read: time.Now().Add(-blindAfter)}
 	n.noteChain("eth", 1, chains.Observations{}, errors.Join(chains.ErrTransport, adapters.ErrUnconfirmed))
 	if got := n.Blind("eth"); got != adapters.ErrUnconfirmed.Error() {
 		t.Errorf("after a minute: %q", got)
@@ -62,17 +62,17 @@ func TestBlind(t *testing.T) {
 	now := time.Now()
 	n := NewObserver(workertest.At(nil), "", nil)
 	for name, c := range map[string]struct {
-		status api.ChainStatus
+		status client.LocalChain
 		behind uint64
 		blind  bool
 	}{
 		"never read":       {blind: true},
-		"read":             {status: api.ChainStatus{Read: now}},
-		"failing lately":   {status: api.ChainStatus{Read: now.Add(-30 * time.Second), Failing: "not read"}},
-		"failing for long": {status: api.ChainStatus{Read: now.Add(-2 * blindAfter), Failing: "not read"}, blind: true},
-		"silent for long":  {status: api.ChainStatus{Read: now.Add(-2 * blindAfter)}, blind: true},
-		"forked deeply":    {status: api.ChainStatus{Read: now, Failing: chains.ErrDeepFork.Error()}, blind: true},
-		"behind":           {status: api.ChainStatus{Read: now}, behind: 1, blind: true},
+		"read":             {status: client.LocalChain{Read: now}},
+		"failing lately":   {status: client.LocalChain{Read: now.Add(-30 * time.Second), Failing: "not read"}},
+		"failing for long": {status: client.LocalChain{Read: now.Add(-2 * blindAfter), Failing: "not read"}, blind: true},
+		"silent for long":  {status: client.LocalChain{Read: now.Add(-2 * blindAfter)}, blind: true},
+		"forked deeply":    {status: client.LocalChain{Read: now, Failing: chains.ErrDeepFork.Error()}, blind: true},
+		"behind":           {status: client.LocalChain{Read: now}, behind: 1, blind: true},
 	} {
 		n.status["btc"], n.seen["btc"] = c.status, chains.Observations{Behind: c.behind}
 		if why := n.Blind("btc"); (why != "") != c.blind {
@@ -96,7 +96,7 @@ func TestForkedPicture(t *testing.T) {
 
 func TestStuckBackwardWorkStopsSigning(t *testing.T) {
 	n := NewObserver(workertest.At(nil), "", nil)
-	n.status["btc"] = api.ChainStatus{Read: time.Now().Add(-2 * blindAfter)}
+	n.status["btc"] = client.LocalChain{Read: time.Now().Add(-2 * blindAfter)}
 	n.noteChain("btc", 1, chains.Observations{Head: ledger.HeightReport{Height: 7}, Stuck: errors.New("pruned")}, nil)
 	if why := n.Blind("btc"); why != historyStuck || n.Picture("btc").Head.Height != 7 {
 		t.Errorf("blind: %q, at block %d", why, n.Picture("btc").Head.Height)

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // straysFile is the record of unlisted tokens in the node's data directory.
@@ -38,8 +38,8 @@ type stray struct {
 	Seen    time.Time `json:"seen"`
 }
 
-func (s stray) sighting() api.Sighting {
-	return api.Sighting{Chain: s.Chain, Address: s.Address, TxID: s.TxID, Token: s.Token, Ignored: chains.UnlistedToken + s.Token, FirstSeen: s.Seen}
+func (s stray) sighting() client.Sighting {
+	return client.Sighting{Chain: s.Chain, Address: s.Address, TxID: s.TxID, Token: s.Token, Ignored: chains.UnlistedToken + s.Token, FirstSeen: s.Seen}
 }
 
 // strays is this node's lasting record of unlisted tokens. Chain followers report them only for
@@ -154,7 +154,7 @@ func (r *strays) evict(key string) {
 }
 
 // at returns the entries of the addresses, which are given as chain/address.
-func (r *strays) at(addresses map[string]bool) (out []api.Sighting) {
+func (r *strays) at(addresses map[string]bool) (out []client.Sighting) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(addresses)) {
@@ -166,7 +166,7 @@ func (r *strays) at(addresses map[string]bool) (out []api.Sighting) {
 }
 
 // of returns the entries of a transaction.
-func (r *strays) of(txid string) (out []api.Sighting) {
+func (r *strays) of(txid string) (out []client.Sighting) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, list := range r.byAddress {
@@ -176,12 +176,12 @@ func (r *strays) of(txid string) (out []api.Sighting) {
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b api.Sighting) int { return strings.Compare(a.Address+a.Token, b.Address+b.Token) })
+	slices.SortFunc(out, func(a, b client.Sighting) int { return strings.Compare(a.Address+a.Token, b.Address+b.Token) })
 	return out
 }
 
 // SightingsOf returns what this node saw of a transaction or deposit that the ledger has not counted.
-func (n *Observer) SightingsOf(id string) []api.Sighting {
+func (n *Observer) SightingsOf(id string) []client.Sighting {
 	v, out := n.View(), n.strays.of(id)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -194,7 +194,7 @@ func (n *Observer) SightingsOf(id string) []api.Sighting {
 		}
 		for _, i := range o.Ignored {
 			if _, recorded := i.Token(); !recorded && i.TxID == id {
-				out = append(out, api.Sighting{Chain: c.Name, Address: i.Address, TxID: i.TxID, Ignored: i.Reason})
+				out = append(out, client.Sighting{Chain: c.Name, Address: i.Address, TxID: i.TxID, Ignored: i.Reason})
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
@@ -21,7 +21,7 @@ type Sessions struct {
 	worker.Member
 
 	mu     sync.Mutex
-	begun  map[tss.SessionID]api.Session
+	begun  map[tss.SessionID]client.Session
 	turns  map[turnKey]*calls
 	gaveUp map[plan.AttemptKey]ledger.GaveUp
 	called map[plan.AttemptKey]bool // attempts with a call for which no task was listening
@@ -34,7 +34,7 @@ type Sessions struct {
 // NewSessions returns an empty Sessions.
 func NewSessions(m worker.Member) *Sessions {
 	return &Sessions{
-		Member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{},
+		Member: m, begun: map[tss.SessionID]client.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{},
 		called: map[plan.AttemptKey]bool{}, newCall: make(chan struct{}, 1),
 	}
 }
@@ -44,7 +44,7 @@ func (w *Sessions) Note(r tss.Request, committee []ledger.MemberID) {
 	names := worker.Names(w.View(), committee)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.begun[r.Session] = api.Session{
+	w.begun[r.Session] = client.Session{
 		Session: hex.EncodeToString(r.Session[:]), Batch: r.Batch, Attempt: r.Attempt, Input: uint64(r.Input), Turn: uint64(r.Turn),
 		Parties: names, Since: time.Now(),
 	}
@@ -58,7 +58,7 @@ func (w *Sessions) Drop(id tss.SessionID) {
 }
 
 // Running returns the sessions that have begun and not ended.
-func (w *Sessions) Running() map[tss.SessionID]api.Session {
+func (w *Sessions) Running() map[tss.SessionID]client.Session {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return maps.Clone(w.begun)
