@@ -293,7 +293,7 @@ func TestVoteIsValidatedAgain(t *testing.T) {
 	}
 
 	// A raise that has become a fall must wait as a fall does.
-	for version, want := range map[uint64]uint64{5: 7700, 6: 7600} { // Version 5 refuses it.
+	for version, want := range map[uint64]uint64{5: 7700, NewestRules: 7600} { // Version 5 refuses it.
 		c = expiringCluster(t, version)
 		c.Carried(SetProposal("btc", "ltv", "7600"))
 		p := At(&c.State.Pools, "btc")

@@ -13,7 +13,7 @@ import (
 // The payout is mined, so the borrower has the money. They ask what repays the loan, and send exactly that. It is
 // credited nine blocks later, well within the time that the quote allows for.
 func TestQuoteBeforeAnEscrowPayoutIsFinalRepaysTheLoan(t *testing.T) {
-	for name, version := range map[string]uint64{"version 5": protectedRules - 1, "version 6": protectedRules} {
+	for name, version := range map[string]uint64{"version 5": protectedRules - 1, "newest version": NewestRules} {
 		t.Run(name, func(t *testing.T) {
 			l := waitingEscrow(t, UnderRules(version))
 			l.fund(100_000_000)
@@ -61,7 +61,7 @@ func debitedAndRefunded(t *testing.T, version uint64) *escrowLoan {
 }
 
 func TestDebitedEscrowBearsInterest(t *testing.T) {
-	for name, version := range map[string]uint64{"version 5": protectedRules - 1, "version 6": protectedRules} {
+	for name, version := range map[string]uint64{"version 5": protectedRules - 1, "newest version": NewestRules} {
 		t.Run(name, func(t *testing.T) {
 			l := debitedAndRefunded(t, version)
 			before := LendingOf(l.State).Owed(l.id, USDTPool)

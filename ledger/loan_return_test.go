@@ -311,7 +311,7 @@ func TestFailedReturnIsRepeatedFromVersion6On(t *testing.T) {
 		t.Error("a failed return is still scheduled")
 	}
 
-	r.VoteRules(protectedRules)
+	r.VoteRules(LatestRules())
 	r.RefreshFees()
 	r.Rounds(2)
 	r.expect(ReturnWaiting, "", 1) // The owner, who has canceled it, gets a day to withdraw elsewhere.
@@ -465,7 +465,7 @@ func TestVoteLeavesADayAfterACanceledReturnOfAnUngrantedLoan(t *testing.T) {
 		t.Fatalf("%d payouts under version 5", n)
 	}
 
-	r.VoteRules(protectedRules)
+	r.VoteRules(LatestRules())
 	voted := r.State.Millis
 	r.Rounds(3)
 	if all := r.returned("btc"); len(all) > 1 {
@@ -488,7 +488,7 @@ func TestVoteLeavesADayBeforeAFailedOverpaymentResumes(t *testing.T) {
 	if v := r.State.Returns(r.id)[1]; v.State != ReturnFailed {
 		t.Fatalf("the scenario needs a failed return: %+v", v)
 	}
-	r.VoteRules(protectedRules)
+	r.VoteRules(LatestRules())
 	voted := r.State.Millis
 	r.Rounds(2)
 	for _, o := range r.returned("btc") {
@@ -506,7 +506,7 @@ func TestRefundThatIsOpenAtTheVote(t *testing.T) {
 		r.withoutSpendableCoins()
 		r.skip(601_000)
 		r.Rounds(2)
-		r.VoteRules(protectedRules)
+		r.VoteRules(LatestRules())
 		r.Rounds(2)
 		o := r.returned("btc")[0]
 		if o.State != Queued {

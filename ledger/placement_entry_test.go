@@ -202,7 +202,7 @@ func TestCustodiansAreUnknownBeforeVersion6(t *testing.T) {
 	if LatestRules() < core.Custodians.Since() {
 		return
 	}
-	c.VoteRules(core.Custodians.Since())
+	c.VoteRules(LatestRules())
 	if code := c.Ask(w, c.Payout(address.ActionTakeCustody, "btc", "10000000", w.ID.Address, "10000")); code != NotAllowed {
 		t.Errorf("after the upgrade, Take custody is %s without a vote for custodians", code)
 	}

@@ -116,7 +116,7 @@ func TestOnlyNumberedChainsHaveApproximateBalances(t *testing.T) {
 }
 
 func TestApproximateBalancesWaitForVersion6(t *testing.T) {
-	for version, want := range map[uint64]Code{5: Malformed, 6: OK} {
+	for version, want := range map[uint64]Code{5: Malformed, NewestRules: OK} {
 		c := OnFourChains(t, func(g *Genesis) { g.Version = version })
 		f := openCheck(&c, "usdc.sol")
 		f.Approximate = true

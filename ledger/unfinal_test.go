@@ -375,8 +375,8 @@ func TestBlockCreditSurvivesTheVoteAndARestart(t *testing.T) {
 	m.Run(MarketHour)
 	u := m.Funded(unfinalUSDC, 100)
 	facts := []ledger.InflowFact{m.arrives(u, ledger.PurposeSupply, 0.25), m.arrives(u, ledger.PurposeRepay, 0.125), m.arrives(u, ledger.PurposeSupply, 1.5)}
-	m.Ok(m.Decide(m.RulesChange(6, false)))
-	if m.Run(3 * MarketMinute); m.State.Version != 6 {
+	m.Ok(m.Decide(m.RulesChange(LatestRules(), false)))
+	if m.Run(3 * MarketMinute); m.State.Version != LatestRules() {
 		t.Fatal("the vote has not taken effect")
 	}
 	payout := m.Take(u, address.ActionWithdraw, "btc", 0.2)

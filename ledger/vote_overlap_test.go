@@ -308,7 +308,7 @@ func TestRefusedProposalDoesNotEndACut(t *testing.T) {
 }
 
 func TestEmergencyCutEndsAnEarlierRaise(t *testing.T) {
-	for version, want := range map[uint64]string{5: "9000", 6: "10"} {
+	for version, want := range map[uint64]string{5: "9000", NewestRules: "10"} {
 		NeedsRules(t, version)
 		c := votingCluster(t, version)
 		c.Carried(SetProposal("btc", "borrow_cap", "5000"))
@@ -332,7 +332,7 @@ func expiringCluster(t *testing.T, version uint64) *Cluster {
 }
 
 func TestLateVoteHasItsOwnLifetime(t *testing.T) {
-	for version, want := range map[uint64]bool{5: false, 6: true} {
+	for version, want := range map[uint64]bool{5: false, NewestRules: true} {
 		c := expiringCluster(t, version)
 		raise := SetProposal("btc", "rf", "1234")
 		proposeEach(c, raise, 0)
@@ -353,7 +353,7 @@ func TestLateVoteHasItsOwnLifetime(t *testing.T) {
 
 // A member who repeats their vote keeps neither the votes nor the proposals of others open.
 func TestRepeatedVotesStayWithinTheirMembersLimit(t *testing.T) {
-	c := expiringCluster(t, 6)
+	c := expiringCluster(t, NewestRules)
 	var all []Proposal
 	for i := range 6 {
 		all = append(all, SetProposal("btc", "rf", fmt.Sprint(100+i)))
@@ -382,7 +382,7 @@ func TestRepeatedVotesStayWithinTheirMembersLimit(t *testing.T) {
 
 // One member repeats its vote every six days, so the veto's baseline stays at the deposits of the first day.
 func TestRepeatedVoteDoesNotKeepAnOldVetoBaseline(t *testing.T) {
-	for _, version := range []uint64{5, 6} {
+	for _, version := range []uint64{5, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			NeedsRules(t, version)
 			m := NewMarket(t, UnderRules(version))
@@ -419,7 +419,7 @@ func TestRepeatedVoteDoesNotKeepAnOldVetoBaseline(t *testing.T) {
 
 // Members correct a mistyped raise of the threshold while it waits.
 func TestCorrectionOfARaiseWins(t *testing.T) {
-	c := expiringCluster(t, 6)
+	c := expiringCluster(t, NewestRules)
 	was := bitcoinParams(c).LT
 	c.Carried(SetProposal("btc", "lt", fmt.Sprint(was+900)))
 	c.Tick(voteDay / 2)
@@ -439,7 +439,7 @@ func TestCorrectionOfARaiseWins(t *testing.T) {
 
 // Members raise both ratios, and then correct only the threshold. The two results are compatible.
 func TestCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
-	c := expiringCluster(t, 6)
+	c := expiringCluster(t, NewestRules)
 	raise := SetProposal("btc", "lt", "8900")
 	raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "ltv", Value: "8100"}, Change{Pool: "btc", Name: "rf", Value: "1234"})
 	c.Carried(raise)
@@ -453,7 +453,7 @@ func TestCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
 
 // The correction of a raise is canceled, so the raise is the last passed proposal.
 func TestRaiseSurvivesACanceledCorrection(t *testing.T) {
-	for _, version := range []uint64{5, 6} {
+	for _, version := range []uint64{5, NewestRules} {
 		c := expiringCluster(t, version)
 		correction := SetProposal("btc", "lt", "8100")
 		c.Carried(SetProposal("btc", "lt", "8500"))
@@ -478,7 +478,7 @@ func decisions(c *Cluster) (text string) {
 
 // A raise is refused while its correction is pending. It must not have ended an earlier cut.
 func TestRefusedRaiseDoesNotEndACut(t *testing.T) {
-	for _, version := range []uint64{5, 6} {
+	for _, version := range []uint64{5, NewestRules} {
 		c := expiringCluster(t, version)
 		cut := SetProposal("btc", "lt", "6000")
 		c.Carried(cut)
@@ -502,7 +502,7 @@ func TestRefusedRaiseDoesNotEndACut(t *testing.T) {
 // Members correct a raise twice. Its other changes are compatible with every value. The reason varies the order of the hashes.
 func TestSecondCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
 	for reason := range 6 {
-		c := expiringCluster(t, 6)
+		c := expiringCluster(t, NewestRules)
 		raise := SetProposal("btc", "lt", "8900")
 		raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "ltv", Value: "8100"}, Change{Pool: "btc", Name: "rf", Value: "1234"})
 		c.Carried(raise)
@@ -519,7 +519,7 @@ func TestSecondCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
 
 // Members revoke a cut of the threshold, and correct a raise of the LTV limit in the same proposal.
 func TestProposalThatWaitsAgainEndsAnEarlierCut(t *testing.T) {
-	c := expiringCluster(t, 6)
+	c := expiringCluster(t, NewestRules)
 	c.Carried(SetProposal("btc", "lt", "6000"))
 	c.Tick(4*voteDay + voteDay/2)
 	c.Carried(SetProposal("btc", "ltv", "4500"))
@@ -535,7 +535,7 @@ func TestProposalThatWaitsAgainEndsAnEarlierCut(t *testing.T) {
 
 // A correction has become a cut, and is invalid. It must not wait again, or it would end an earlier cut.
 func TestInvalidProposalDoesNotWaitAgain(t *testing.T) {
-	c := expiringCluster(t, 6)
+	c := expiringCluster(t, NewestRules)
 	c.Carried(SetProposal("btc", "lt", "6000"))
 	c.Tick(4*voteDay + voteDay/2)
 	c.Carried(SetProposal("btc", "ltv", "4500"))

@@ -9,7 +9,7 @@ import (
 )
 
 func TestVoteWarnsOfAnEarlierRaiseThatWillUndoIt(t *testing.T) {
-	for version, want := range map[uint64]string{5: "will undo this change", 6: "sets the same parameter"} {
+	for version, want := range map[uint64]string{5: "will undo this change", ledger.NewestRules: "sets the same parameter"} {
 		c, flags := operatorOf(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) {
 			g.Version, g.Params.SetSeconds = version, 3_600
 			for i := range g.Pools {

@@ -191,12 +191,15 @@ var versions = map[uint64]known{
 		retired:  []string{"eth reprice"},
 		upgrades: []uint64{1, 2, 3, 4},
 	},
-	// Version 6 is open. Add what it introduces here; its logs are recorded when it is released.
 	6: {
 		codes:    []ledger.Code{ledger.NotFinal},
 		actions:  []string{address.ActionTakeCustody},
 		kinds:    []ledger.Kind{ledger.KindPlacementSpent},
 		upgrades: []uint64{1, 2, 3, 4, 5},
+	},
+	// Version 7 is open. Add what it introduces here; its logs are recorded when it is released.
+	7: {
+		upgrades: []uint64{1, 2, 3, 4, 5, 6},
 	},
 }
 

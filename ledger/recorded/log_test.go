@@ -21,10 +21,10 @@ import (
 )
 
 // released is the newest protocol version that a release contains. Its logs never change.
-const released = 5
+const released = 6
 
 // lastRelease is the commit of that release.
-const lastRelease = "a5c0c91c85966244bf7f7f3f04f73b859c9e869e"
+const lastRelease = "855e45a603aa3f056f133c356698f199bb53fc49"
 
 // stateEvery is the number of log entries between recorded states.
 const stateEvery = 100

@@ -272,7 +272,7 @@ func (m capMarket) surplus() float64 {
 }
 
 func TestOneLargeRoundTripDoesNotDelayALoan(t *testing.T) {
-	for _, version := range []uint64{5, 6} {
+	for _, version := range []uint64{5, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := newCapMarket(t, version, solanaUSDC)
 			m.Funded(solanaUSDC, 100_000)
@@ -286,7 +286,7 @@ func TestOneLargeRoundTripDoesNotDelayALoan(t *testing.T) {
 			m.pay(visitor, address.ActionWithdraw, 59_999)
 			loan := m.Take(borrower, address.ActionBorrow, solanaUSDC, 30_000)
 			expected := m.State.ExpectedAfterCaps(At(&m.State.Outflows, loan))
-			if paid := m.PaidWithin(10*MarketMinute, loan); paid != (version == 6) || paid != (expected == 0) {
+			if paid := m.PaidWithin(10*MarketMinute, loan); paid != (version > 5) || paid != (expected == 0) {
 				t.Errorf("the loan is %s, and was expected to wait until %d", m.StateOf(loan), expected)
 			}
 		})
@@ -294,7 +294,7 @@ func TestOneLargeRoundTripDoesNotDelayALoan(t *testing.T) {
 }
 
 func TestSurplusLastsUntilTheEndOfTheNextDay(t *testing.T) {
-	m := newCapMarket(t, 6, solanaUSDC)
+	m := newCapMarket(t, NewestRules, solanaUSDC)
 	m.skipToNextDay()
 	u := m.Funded(solanaUSDC, 30_000)
 	m.reconcile()
@@ -315,7 +315,7 @@ func TestSurplusLastsUntilTheEndOfTheNextDay(t *testing.T) {
 
 func TestHaltEndsTheSurplus(t *testing.T) {
 	for _, asset := range []string{solanaUSDC, ""} {
-		m := newCapMarket(t, 6, solanaUSDC)
+		m := newCapMarket(t, NewestRules, solanaUSDC)
 		m.Funded(solanaUSDC, 30_000)
 		if m.reconcile(); m.surplus() != 30 {
 			t.Fatalf("the surplus is %g thousand", m.surplus())
@@ -330,7 +330,7 @@ func TestHaltEndsTheSurplus(t *testing.T) {
 
 // Three payouts of nearly the whole cap are more than signers accept without the surplus.
 func TestSignersAcceptWhatTheSurplusPays(t *testing.T) {
-	m := newCapMarket(t, 6, solanaUSDC)
+	m := newCapMarket(t, NewestRules, solanaUSDC)
 	u := m.Funded(solanaUSDC, 190_000)
 	m.reconcile()
 	for range 3 {
@@ -340,7 +340,7 @@ func TestSignersAcceptWhatTheSurplusPays(t *testing.T) {
 
 // Two lenders have had their quarter of the daily bucket. A third withdraws and deposits the same coins.
 func TestReturnedCoinsDoNotDelayOtherLenders(t *testing.T) {
-	for _, version := range []uint64{5, 6} {
+	for _, version := range []uint64{5, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := newCapMarket(t, version, solanaUSDC)
 			a, b, visitor := m.Funded(solanaUSDC, 30_000), m.Funded(solanaUSDC, 30_000), m.Funded(solanaUSDC, 60_000)

@@ -7,7 +7,6 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -129,7 +128,7 @@ func TestTheGasWindowHoldsFiveTokenPayoutsAfterAFork(t *testing.T) {
 }
 
 func TestAnEthereumVaultPaysOnWhileFinalityIsPending(t *testing.T) {
-	m := NewMarket(t, UnderRules(core.WidePipeline.Since()), withoutPoolCaps)
+	m := NewMarket(t, UnderRules(NewestRules), withoutPoolCaps)
 	var users []MarketUser
 	for range 20 {
 		users = append(users, m.User("eth", 20_000/m.Price["eth"]))
