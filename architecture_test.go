@@ -58,30 +58,30 @@ var prohibitions = []prohibition{
 		why:     "the code that stores key shares must stay small enough to be read in full",
 	},
 	{
-		from: "... -tss/... -internal/signrules -node -node/internal/... -*test -cmd/... -testnet/... " +
-			"node/internal/objectstore node/internal/policy cmd/coffer/internal/notify",
+		from: "... -tss/... -internal/signrules -node -node/internal/... -node/config -node/datadir -node/keybackup -node/recovery " +
+			"-*test -cmd/... -testnet/... node/internal/objectstore cmd/coffer/internal/notify",
 		to: "tss/...", indirect: true,
 		example: "node/internal/webhook imports tss/keystore",
 		why:     "only a member's own node and tools may reach key shares, and code that talks to outsiders must not",
 	},
 	{
-		from:    "node/... -node -node/internal/signing -node/internal/keeping -node/internal/keybackup -node/internal/metrics -*test",
-		to:      "tss tss/child tss/frost node/internal/signing node/internal/keeping node/internal/keybackup",
+		from:    "node/... -node -node/internal/signing -node/internal/keeping -node/keybackup -node/internal/metrics -*test",
+		to:      "tss tss/child tss/frost node/internal/signing node/internal/keeping node/keybackup",
 		example: "node/internal/observing imports tss",
 		why:     "only the workers that sign and that manage key shares may start a session",
 	},
 	{
-		from: "node/internal/signing", to: "node/internal/config node/internal/observing", indirect: true,
-		example: "node/internal/signing imports node/internal/config",
+		from: "node/internal/signing", to: "node/config node/internal/observing", indirect: true,
+		example: "node/internal/signing imports node/config",
 		why:     "the code that releases money gets its inputs from package node, and reads neither the configuration nor the observers",
 	},
 	{
-		from: "node/plan node/internal/policy node/guardian/internal/...", to: "... -ledger/... -chains -internal/... -node/secret", indirect: true,
+		from: "node/plan node/policy node/guardian/internal/...", to: "... -ledger/... -chains -internal/... -node/secret", indirect: true,
 		example: "node/plan imports chains/bitcoin",
 		why:     "plans, local limits and guardians' decisions follow from their arguments, and have no means to make a payment",
 	},
 	{
-		from: "node/internal/peerstatus node/internal/meeting", to: "tss/... consensus/... node/internal/datadir",
+		from: "node/internal/peerstatus node/internal/meeting", to: "tss/... consensus/... node/datadir",
 		example: "node/internal/peerstatus imports consensus",
 		why:     "what peers claim here is only displayed or passed on, and must touch neither key shares nor the log",
 	},
@@ -113,7 +113,7 @@ var prohibitions = []prohibition{
 		why:     "fixtures have public keys, skip signatures or invent balances, so only tests and simulations may use them",
 	},
 	{
-		from: "... -consensus/raftlog -node -node/internal/config -node/internal/signing -testnet/... -cmd/coffer/internal/testtools",
+		from: "... -consensus/raftlog -node -node/config -node/internal/signing -testnet/... -cmd/coffer/internal/testtools",
 		to:   "internal/mishap", example: "chains/bitcoin imports internal/mishap",
 		why: "each place that can inject a fault into a node must be reviewed, so that real clusters cannot trigger it",
 	},
@@ -173,7 +173,7 @@ var libraries = []struct {
 	{"github.com/dgraph-io/badger", []string{"consensus/raftlog", "tss/keystore"}, []string{"consensus"}, "two stores with two promises about the disk"},
 	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode", "testnet/internal/bench", "testnet/internal/demo", "testnet/rollup"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
-	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/config", "node/internal/keeping", "node/internal/keybackup", "cmd/coffer/internal/operation", "testnet"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
+	{"filippo.io/age", []string{"node", "node/datadir/datadirtest", "node/config", "node/internal/keeping", "node/keybackup", "cmd/coffer/internal/operation", "testnet"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
 	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only coffer notify sends notifications: a node never calls an address that a client names"},
 	{"github.com/minio/minio-go/v7", []string{"node/internal/objectstore"}, nil, "one package holds the credentials of a bucket and redacts its errors"},
@@ -366,7 +366,7 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"chain names", "node/plan/x.go", `func f(a ledger.Attempt) any { return ledger.Attempt{Bitcoin: a.Bitcoin} }`, 0},
 		{"chain names", "node/plan/escrow_x.go", `func f(chain string) bool { return chain == ledger.Bitcoin }`, 0},
 		{"chain names", "ledger/x_test.go", `func f(chain string) bool { return chain == Solana }`, 0},
-		{"chain names", "node/internal/config/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
+		{"chain names", "node/config/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
 		{"chain names", "ledger/internal/payouts/x.go", `func f(chain string) bool { return chain == core.Solana }`, 1},
 		{"prohibitions", "ledger/internal/lending/x.go", `import "~/ledger/internal/batches"`, 1},
 		{"prohibitions", "ledger/internal/payouts/x.go", `import "~/ledger/internal/lending"`, 0},
@@ -686,8 +686,8 @@ func namedVersions(files []source) []violation {
 // files that may name them.
 var (
 	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP", "Litecoin", "ChainLTC"}
-	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/adapters", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
-	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go", "node/internal/config/model.go"}
+	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/adapters", "node/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/policy", "node/internal/signing", "node/internal/worker"}
+	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/config/chains.go", "node/config/model.go"}
 )
 
 // bitcoinNames are the constants that stand for Bitcoin alone. Beside the registers, only the files about bonds,

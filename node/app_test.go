@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -74,7 +74,7 @@ func TestStruckCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Strikes: []StrikeConfig{{Command: st.String()}}}
+	cfg := config.Config{Strikes: []config.StrikeConfig{{Command: st.String()}}}
 	for i, k := range c.keys {
 		s := st.Sign(k)
 		if i < c.s.Epoch().Q() {
@@ -82,7 +82,7 @@ func TestStruckCommand(t *testing.T) {
 		}
 	}
 	name := filepath.Join(t.TempDir(), "applying")
-	codes := func(cfg Config) (codes []ledger.Code) {
+	codes := func(cfg config.Config) (codes []ledger.Code) {
 		t.Helper()
 		a := &app{state: c.s.Frozen().View(), judges: newVerifier(1, prometheus.NewRegistry()), changed: make(chan struct{}), log: slog.New(slog.DiscardHandler)}
 		defer a.judges.close()
@@ -122,8 +122,8 @@ func TestStruckCommand(t *testing.T) {
 		t.Errorf("after a process that ended: %q, %v", unfinished, err)
 	}
 	tr.close()
-	for _, bad := range []StrikeConfig{{Command: "12"}, {Command: st.String(), Signatures: []string{"00:11"}}, {Command: st.String(), Signatures: make([]string, config.MaxStrikeSignatures+1)}} {
-		if _, err := config.Strikes((Config{Strikes: []StrikeConfig{bad}}), c.s.Cluster); err == nil {
+	for _, bad := range []config.StrikeConfig{{Command: "12"}, {Command: st.String(), Signatures: []string{"00:11"}}, {Command: st.String(), Signatures: make([]string, config.MaxStrikeSignatures+1)}} {
+		if _, err := config.Strikes((config.Config{Strikes: []config.StrikeConfig{bad}}), c.s.Cluster); err == nil {
 			t.Errorf("%+v is read", bad)
 		}
 	}

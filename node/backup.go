@@ -14,56 +14,36 @@ import (
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/keeping"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
-)
-
-// Package keybackup defines and documents the types and errors of backups, restores and drills.
-type (
-	BackupHeader   = keybackup.BackupHeader
-	BackupKey      = keybackup.BackupKey
-	Witness        = keybackup.Witness
-	RestoreOptions = keybackup.RestoreOptions
-	DrillOptions   = keybackup.DrillOptions
-	DrillResult    = keybackup.DrillResult
-	DrilledAt      = keybackup.DrilledAt
-)
-
-var (
-	ErrBackupKey = keybackup.ErrBackupKey // neither passphrase nor identity opens the backup
-	ErrBackup    = keybackup.ErrBackup    // the file is damaged, or is not a backup
-	ErrNotHeld   = keybackup.ErrNotHeld   // the node holds no active key share
-	ErrBackupOld = keybackup.ErrBackupOld // the ledger is past the epoch after the backup's
-	ErrLive      = keybackup.ErrLive      // a node with the backup's identity is running
-	ErrDrillName = keybackup.ErrDrillName // the backup was already used in a drill of this name
 )
 
 // Backup writes the backup of the node in dir to path, which must not exist, for
 // whoever holds a recipient's key. The keystore's passphrase opens the keystore and
 // nothing else.
-func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHeader, error) {
+func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (keybackup.BackupHeader, error) {
 	if err := userfile.New.Check(path); err != nil {
-		return BackupHeader{}, err
+		return keybackup.BackupHeader{}, err
 	}
 	if runs(dir) {
 		return backupRunning(dir, path, passphrase, to)
 	}
-	g, err := LoadGenesis(dir)
+	g, err := datadir.LoadGenesis(dir)
 	if err != nil {
-		return BackupHeader{}, err
+		return keybackup.BackupHeader{}, err
 	}
 	ks, key, err := datadir.OpenKeystore(dir, passphrase, nil)
 	if err != nil {
-		return BackupHeader{}, err
+		return keybackup.BackupHeader{}, err
 	}
 	defer ks.Close()
 	text, err := os.ReadFile(filepath.Join(dir, "node.toml"))
 	if err != nil {
-		return BackupHeader{}, fmt.Errorf("read configuration: %w", err)
+		return keybackup.BackupHeader{}, fmt.Errorf("read configuration: %w", err)
 	}
 	if plain, err := typed.File(text); err == nil { // A running node reads the file this way too.
 		text = plain
@@ -71,7 +51,7 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	cfg, _ := config.Load(dir) // The key shares matter more than a mistake in the settings, which then name no journal.
 	settings, err := keeping.SettingsToBackUp(text, cfg.BackupTo.Journal, ks)
 	if err != nil {
-		return BackupHeader{}, err
+		return keybackup.BackupHeader{}, err
 	}
 	h, out, err := keybackup.Seal(ks, key, g, settings, true, to)
 	if err != nil {
@@ -81,26 +61,6 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 		return h, err
 	}
 	return h, keeping.NoteBackup(ks, h, settings)
-}
-
-// ReadBackupHeader reads the unencrypted header of a backup without verifying it.
-func ReadBackupHeader(path string) (BackupHeader, error) { return keybackup.ReadBackupHeader(path) }
-
-// VerifyBackup decrypts a backup and checks its header, its identity and each of its key shares.
-func VerifyBackup(path string, by ...age.Identity) (BackupHeader, error) {
-	return keybackup.VerifyBackup(path, by...)
-}
-
-// Restore recreates the node of a backup in a directory without one. The node does not sign, approve or
-// vote until the next resharing.
-func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, error) {
-	return keybackup.Restore(path, o, by...)
-}
-
-// Drill makes a test signature with every key of a backup, together with m-1 other operators. It
-// never opens the node's own keystore.
-func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity) (DrillResult, error) {
-	return keybackup.Drill(ctx, path, o, by...)
 }
 
 // Only one process can open a keystore, so a running node makes its own backup. The command proves to the node that
@@ -122,7 +82,7 @@ func runs(dir string) bool {
 }
 
 // backupRunning obtains a backup from the node that runs in dir.
-func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h BackupHeader, err error) {
+func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h keybackup.BackupHeader, err error) {
 	once, err := age.GenerateX25519Identity()
 	if err != nil {
 		return h, err
@@ -153,7 +113,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 	}
 	plain, err := io.ReadAll(io.LimitReader(r, keybackup.MaxBytes))
 	if err != nil {
-		return h, fmt.Errorf("%w: %w", ErrBackup, err)
+		return h, fmt.Errorf("%w: %w", keybackup.ErrBackup, err)
 	}
 	defer clear(plain)
 	out, err := keybackup.Pack(header, plain, to)

@@ -9,12 +9,12 @@ import (
 
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/keeping"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/keybackup"
+	"github.com/coffer-network/coffer/node/policy"
 )
 
 const openJournalID = "0123456789abcdef0123456789abcdef"
@@ -23,7 +23,7 @@ const openJournalID = "0123456789abcdef0123456789abcdef"
 type backingUp struct {
 	t   *testing.T
 	g   ledger.Genesis
-	cfg Config
+	cfg config.Config
 	by  *age.X25519Identity
 }
 
@@ -37,13 +37,13 @@ func newBackingUp(t *testing.T) backingUp {
 	ks, _, err := datadir.OpenKeystore(c.Dir, []byte("p"), nil)
 	noError(t, err)
 	noError(t, datadir.SaveJournal(ks, datadir.Journal{ID: openJournalID, Location: c.BackupTo.Journal}), ks.Close())
-	c, err = LoadConfig(c.Dir)
+	c, err = config.Load(c.Dir)
 	noError(t, err)
 	return backingUp{t, d.Genesis, c, by}
 }
 
 // settle runs the backups of n until none is due, and restores the newest.
-func (b backingUp) settle(n *Node) (BackupHeader, Config) {
+func (b backingUp) settle(n *Node) (keybackup.BackupHeader, config.Config) {
 	b.t.Helper()
 	stop := runBackups(b.t, n.backups)
 	workertest.Await(b.t, "a backup", func() bool {
@@ -53,9 +53,9 @@ func (b backingUp) settle(n *Node) (BackupHeader, Config) {
 	stop()
 	all, _ := filepath.Glob(filepath.Join(b.cfg.BackupTo.Folder, "*.backup"))
 	dir := filepath.Join(b.t.TempDir(), "restored")
-	h, err := Restore(all[len(all)-1], keybackup.WithDrawnPassphrase(RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
+	h, err := keybackup.Restore(all[len(all)-1], keybackup.WithDrawnPassphrase(keybackup.RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
 	noError(b.t, err)
-	cfg, err := LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	noError(b.t, err)
 	return h, cfg
 }
@@ -134,9 +134,9 @@ func TestStoppedNodeBacksUpDespiteUnreadableSettings(t *testing.T) {
 	file, dir := filepath.Join(t.TempDir(), "n1.backup"), filepath.Join(t.TempDir(), "restored")
 	_, err = Backup(b.cfg.Dir, file, []byte("p"), b.by.Recipient())
 	noError(t, err)
-	_, err = Restore(file, keybackup.WithDrawnPassphrase(RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
+	_, err = keybackup.Restore(file, keybackup.WithDrawnPassphrase(keybackup.RestoreOptions{Dir: dir, Passphrase: []byte(strings.Repeat("p", 32)), Alone: true}), b.by)
 	noError(t, err)
-	cfg, err := LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	noError(t, err)
 	if text, err = os.ReadFile(filepath.Join(dir, "node.toml")); err != nil || cfg.BackupTo.Journal != b.cfg.BackupTo.Journal || !strings.Contains(string(text), "# [[chain]]") {
 		t.Errorf("the restored file is (%v):\n%s", err, text)
@@ -157,7 +157,7 @@ func TestBackupOfAStoppedNodeIsCurrentAfterItsStart(t *testing.T) {
 			noError(t, os.WriteFile(file, append(text, "# Ask before raising a limit.\n"...), 0o600))
 			_, err = Backup(b.cfg.Dir, filepath.Join(t.TempDir(), "n1.backup"), []byte("p"), b.by.Recipient())
 			noError(t, err)
-			cfg, err := LoadConfig(b.cfg.Dir)
+			cfg, err := config.Load(b.cfg.Dir)
 			noError(t, err)
 			if how == "log-format flag" {
 				cfg.LogFormat = "json" // as coffer node start --log-format json does

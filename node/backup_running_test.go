@@ -11,11 +11,12 @@ import (
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -60,7 +61,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	if h.Epoch != 4 || h.Node != idOf(d.Keys[0]) || len(h.Keys) != 1 {
 		t.Errorf("header %+v", h)
 	}
-	if _, err := VerifyBackup(file, by); err != nil {
+	if _, err := keybackup.VerifyBackup(file, by); err != nil {
 		t.Error(err)
 	}
 	if _, err := n.Check(config.BackupTarget{}); err != nil || n.Missing() != 0 {

@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/keeping"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -84,7 +85,7 @@ func TestBackupWipeRestore(t *testing.T) {
 	if _, err := Backup(d.Dirs[0], file, []byte("p"), to); !errors.Is(err, os.ErrExist) {
 		t.Errorf("a backup over another: %v", err)
 	}
-	if _, err := VerifyBackup(file, by); err != nil {
+	if _, err := keybackup.VerifyBackup(file, by); err != nil {
 		t.Fatal(err)
 	}
 	raw, err := os.ReadFile(file)
@@ -96,14 +97,14 @@ func TestBackupWipeRestore(t *testing.T) {
 	}
 
 	dir := filepath.Join(t.TempDir(), "new")
-	o := keybackup.WithDrawnPassphrase(RestoreOptions{Dir: dir, Passphrase: []byte("q"), Witnesses: []Witness{{From: "n2", Cluster: d.Genesis.ClusterName(), Epoch: 5}}})
-	if _, err := Restore(file, o, by); err != nil {
+	o := keybackup.WithDrawnPassphrase(keybackup.RestoreOptions{Dir: dir, Passphrase: []byte("q"), Witnesses: []keybackup.Witness{{From: "n2", Cluster: d.Genesis.ClusterName(), Epoch: 5}}})
+	if _, err := keybackup.Restore(file, o, by); err != nil {
 		t.Fatal(err)
 	}
-	if g, err := LoadGenesis(dir); err != nil || g.Hash() != d.Genesis.Hash() {
+	if g, err := datadir.LoadGenesis(dir); err != nil || g.Hash() != d.Genesis.Hash() {
 		t.Errorf("genesis: %v", err)
 	}
-	if _, err := LoadConfig(dir); err != nil {
+	if _, err := config.Load(dir); err != nil {
 		t.Errorf("configuration: %v", err)
 	}
 	ks, key, err := datadir.OpenKeystore(dir, []byte("q"), nil)
@@ -230,7 +231,7 @@ func TestNoBackupOfWhatIsNotHeld(t *testing.T) {
 		if err := errors.Join(err, ks.Put(datadir.InForceName, ledger.Marshal(f)), ks.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Backup(d.Dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, ErrNotHeld) {
+		if _, err := Backup(d.Dirs[0], filepath.Join(t.TempDir(), "b"), []byte("p"), to); !errors.Is(err, keybackup.ErrNotHeld) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -257,7 +258,7 @@ func TestUnrestorableBackupIsNotWritten(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "n1.backup")
 	to, _ := datadirtest.CheapPassphrase(t, backupPass)
-	if _, err := Backup(d.Dirs[0], file, []byte("p"), to); !errors.Is(err, ErrBackup) {
+	if _, err := Backup(d.Dirs[0], file, []byte("p"), to); !errors.Is(err, keybackup.ErrBackup) {
 		t.Errorf("got %v, want ErrBackup", err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {

@@ -14,19 +14,20 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 const testPassphrase = "correct horse battery staple"
 
-func testConfig(dir string) Config {
-	return Config{
+func testConfig(dir string) config.Config {
+	return config.Config{
 		Dir: dir, Listen: "/ip4/127.0.0.1/tcp/0", API: "127.0.0.1:0",
-		Chains:   []ChainConfig{{Name: ledger.Bitcoin, URL: "http://127.0.0.1:1", User: "u", Password: "p"}, {Name: ledger.Ethereum, URL: "http://127.0.0.1:1"}},
+		Chains:   []config.ChainConfig{{Name: ledger.Bitcoin, URL: "http://127.0.0.1:1", User: "u", Password: "p"}, {Name: ledger.Ethereum, URL: "http://127.0.0.1:1"}},
 		Prices:   []string{"http://127.0.0.1:1/a/{asset}", "http://127.0.0.1:1/b/{asset}", "http://127.0.0.1:1/c/{asset}"},
-		FeeEvery: Duration(5 * time.Second),
+		FeeEvery: config.Duration(5 * time.Second),
 	}
 }
 
@@ -46,23 +47,23 @@ func TestOpenRefusals(t *testing.T) {
 		}
 	}
 	for name, tc := range map[string]struct {
-		spoil      func(t *testing.T, dir string, c *Config)
+		spoil      func(t *testing.T, dir string, c *config.Config)
 		passphrase string
 		is         error
 		says       string
 	}{
 		"a wrong passphrase": {passphrase: "wrong", is: keystore.ErrPassphrase},
 		"no passphrase":      {passphrase: "none", is: keystore.ErrPassphrase},
-		"a key file cut short": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"a key file cut short": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			write(t, filepath.Join(dir, "keystore", "keystore.key"), func(b []byte) []byte { return b[:len(b)/2] })
 		}, is: keystore.ErrCorrupt},
-		"a key file of noise": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"a key file of noise": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			write(t, filepath.Join(dir, "keystore", "keystore.key"), func(b []byte) []byte { return []byte("noise") })
 		}, is: keystore.ErrCorrupt},
-		"a flipped bit in the wrapped key": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"a flipped bit in the wrapped key": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			write(t, filepath.Join(dir, "keystore", "keystore.key"), func(b []byte) []byte { b[len(b)-1] ^= 1; return b })
 		}, is: keystore.ErrPassphrase},
-		"records that rotted": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"records that rotted": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			rotted := 0
 			for _, pattern := range []string{"*.mem", "*.sst", "*.vlog"} {
 				files, _ := filepath.Glob(filepath.Join(dir, "keystore", "db", pattern))
@@ -81,27 +82,27 @@ func TestOpenRefusals(t *testing.T) {
 				t.Fatal("the record was not found: the test proves nothing")
 			}
 		}, says: "identity"},
-		"permissions too wide": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"permissions too wide": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			if err := os.Chmod(filepath.Join(dir, "keystore"), 0o755); err != nil {
 				t.Fatal(err)
 			}
 		}, is: keystore.ErrMode},
-		"no identity": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"no identity": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			if err := os.Remove(filepath.Join(dir, datadir.IdentityFile)); err != nil {
 				t.Fatal(err)
 			}
 		}, is: os.ErrNotExist, says: "coffer node init"},
-		"an identity that is none": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"an identity that is none": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			write(t, filepath.Join(dir, datadir.IdentityFile), func([]byte) []byte { return []byte("hello") })
 		}, says: "does not contain a member id"},
-		"another node's identity file": {spoil: func(t *testing.T, dir string, _ *Config) {
+		"another node's identity file": {spoil: func(t *testing.T, dir string, _ *config.Config) {
 			write(t, filepath.Join(dir, datadir.IdentityFile), func([]byte) []byte { return []byte(idOf(keys[1]).String()) })
 		}, is: keystore.ErrPassphrase}, // the file key is bound to the node
-		"an endpoint missing": {spoil: func(_ *testing.T, _ string, c *Config) { c.Chains = nil }, says: "no endpoint is configured for chain"},
-		"a chain nobody knows": {spoil: func(_ *testing.T, _ string, c *Config) {
-			c.Chains = append(c.Chains, ChainConfig{Name: "doge", URL: "http://127.0.0.1:1"})
+		"an endpoint missing": {spoil: func(_ *testing.T, _ string, c *config.Config) { c.Chains = nil }, says: "no endpoint is configured for chain"},
+		"a chain nobody knows": {spoil: func(_ *testing.T, _ string, c *config.Config) {
+			c.Chains = append(c.Chains, config.ChainConfig{Name: "doge", URL: "http://127.0.0.1:1"})
 		}, says: `"doge"`},
-		"a peer address that is none": {spoil: func(_ *testing.T, _ string, c *Config) { c.Listen = "here" }, says: "listen"},
+		"a peer address that is none": {spoil: func(_ *testing.T, _ string, c *config.Config) { c.Listen = "here" }, says: "listen"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := datadirtest.Dir(t, keys[0], testPassphrase)
@@ -166,14 +167,14 @@ func TestInitRefusesASecondTime(t *testing.T) {
 
 func TestGenesisFile(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := LoadGenesis(dir); !errors.Is(err, os.ErrNotExist) {
+	if _, err := datadir.LoadGenesis(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without a file: %v", err)
 	}
 	g, _ := testGenesis(testStart)
 	if err := SaveGenesis(dir, g); err != nil {
 		t.Fatal(err)
 	}
-	got, err := LoadGenesis(dir)
+	got, err := datadir.LoadGenesis(dir)
 	if err != nil || got.Hash() != g.Hash() {
 		t.Fatalf("read back %v", err)
 	}
@@ -191,7 +192,7 @@ func TestGenesisFile(t *testing.T) {
 		if err := os.WriteFile(file, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := LoadGenesis(dir); err == nil || !strings.Contains(err.Error(), "genesis") {
+		if _, err := datadir.LoadGenesis(dir); err == nil || !strings.Contains(err.Error(), "genesis") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -205,15 +206,17 @@ func TestCheckSaysWhatTheStartSays(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	dir := datadirtest.Dir(t, keys[0], "p")
 	stranger := datadirtest.Dir(t, ed25519.NewKeyFromSeed(seedOf("stranger", 0)), "p")
-	for name, spoil := range map[string]func(*Config, *ledger.Genesis){
-		"nothing":                        func(*Config, *ledger.Genesis) {},
-		"a listen address that is none":  func(c *Config, _ *ledger.Genesis) { c.Listen = "127.0.0.1:7105" },
-		"a port beyond the last":         func(c *Config, _ *ledger.Genesis) { c.API = "127.0.0.1:99999" },
-		"a web socket for Ethereum":      func(c *Config, _ *ledger.Genesis) { c.Chains[1].URL = "ws://127.0.0.1:1" },
-		"a web socket for Bitcoin":       func(c *Config, _ *ledger.Genesis) { c.Chains[0].URL = "ws://127.0.0.1:1" },
-		"a network nobody knows":         func(_ *Config, g *ledger.Genesis) { g.Chains[0].CAIP2 = "bip122:00000000000000000000000000000001" },
-		"a chain id in another spelling": func(_ *Config, g *ledger.Genesis) { g.Chains[1].CAIP2 = "eip155:0x539" },
-		"an identity without a seat":     func(c *Config, _ *ledger.Genesis) { c.Dir = stranger },
+	for name, spoil := range map[string]func(*config.Config, *ledger.Genesis){
+		"nothing":                       func(*config.Config, *ledger.Genesis) {},
+		"a listen address that is none": func(c *config.Config, _ *ledger.Genesis) { c.Listen = "127.0.0.1:7105" },
+		"a port beyond the last":        func(c *config.Config, _ *ledger.Genesis) { c.API = "127.0.0.1:99999" },
+		"a web socket for Ethereum":     func(c *config.Config, _ *ledger.Genesis) { c.Chains[1].URL = "ws://127.0.0.1:1" },
+		"a web socket for Bitcoin":      func(c *config.Config, _ *ledger.Genesis) { c.Chains[0].URL = "ws://127.0.0.1:1" },
+		"a network nobody knows": func(_ *config.Config, g *ledger.Genesis) {
+			g.Chains[0].CAIP2 = "bip122:00000000000000000000000000000001"
+		},
+		"a chain id in another spelling": func(_ *config.Config, g *ledger.Genesis) { g.Chains[1].CAIP2 = "eip155:0x539" },
+		"an identity without a seat":     func(c *config.Config, _ *ledger.Genesis) { c.Dir = stranger },
 	} {
 		c, of := testConfig(dir), g
 		of.Chains = slices.Clone(g.Chains)

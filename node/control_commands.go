@@ -14,7 +14,7 @@ import (
 	"strconv"
 
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
 	"github.com/coffer-network/coffer/node/internal/peerstatus"
@@ -98,7 +98,7 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 }
 
 // Reload makes the node that runs in dir reload its node.toml.
-func Reload(ctx context.Context, dir string) (r Reloaded, err error) {
+func Reload(ctx context.Context, dir string) (r config.Reloaded, err error) {
 	return r, giveOrder(ctx, dir, "/reload", &r)
 }
 

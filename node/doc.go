@@ -27,9 +27,8 @@
 //
 // [Open] creates the workers, and [Node.Run] runs them. Each worker owns its state and reaches the
 // others through small interfaces. Workers see their node as a worker.Member (internal/worker), and
-// internal/config holds its settings. The type backend answers the calls of package api.
+// package config holds its settings. The type backend answers the calls of package api.
 //
-// The package also exports the operator's tools, such as [Backup], [Restore], [Drill] and [Repair].
-// Most are implemented in internal/keybackup and internal/recovery. DESIGN.md describes the
-// design.
+// The package also has the operator's tools that need a whole node, such as [Backup] and [Repair].
+// Packages keybackup and recovery have the others. DESIGN.md describes the design.
 package node

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -69,17 +69,11 @@ func CheckPassphrase(dir string, passphrase []byte) error {
 	return err
 }
 
-// LoadGenesis reads dir's genesis.
-func LoadGenesis(dir string) (ledger.Genesis, error) { return datadir.LoadGenesis(dir) }
-
 // SaveGenesis writes dir's genesis. It never replaces the genesis of a node that holds key shares, or of a
 // running node, which could generate them at any moment.
 func SaveGenesis(dir string, g ledger.Genesis) error {
-	if stored, err := LoadGenesis(dir); err == nil && stored.Hash() != g.Hash() && runs(dir) {
+	if stored, err := datadir.LoadGenesis(dir); err == nil && stored.Hash() != g.Hash() && runs(dir) {
 		return fmt.Errorf("the node in %s is running, so its genesis cannot be replaced: change a parameter with `coffer vote param`, or stop the node first if it holds no key shares yet", dir)
 	}
 	return datadir.SaveGenesis(dir, g)
 }
-
-// ReadIdentity returns the member ID of the node in dir.
-func ReadIdentity(dir string) (ledger.MemberID, error) { return datadir.ReadIdentity(dir) }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -88,7 +88,7 @@ func Join(o JoinOptions) (id ledger.MemberID, cluster ledger.Hash, err error) {
 
 // identity creates the node's identity, unless the directory has one that no cluster uses yet.
 func (o JoinOptions) identity() (ledger.MemberID, error) {
-	id, err := ReadIdentity(o.Dir)
+	id, err := datadir.ReadIdentity(o.Dir)
 	if err != nil {
 		return Init(o.Dir, o.Passphrase)
 	}
@@ -103,7 +103,7 @@ func (o JoinOptions) identity() (ledger.MemberID, error) {
 }
 
 // config returns the new node's settings, and whether they are based on a file of the operator.
-func (o JoinOptions) config() (c Config, found bool, err error) {
+func (o JoinOptions) config() (c config.Config, found bool, err error) {
 	c, err = config.LoadFile(cmp.Or(o.Model, filepath.Join(o.Dir, "node.toml")), o.Dir)
 	if found = err == nil; !found && (o.Model != "" || !errors.Is(err, fs.ErrNotExist)) {
 		return c, found, err

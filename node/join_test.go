@@ -11,8 +11,9 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -40,7 +41,7 @@ func TestJoinWritesValidSettings(t *testing.T) {
 		if id, _, err := Join(o); err != nil || id != created {
 			t.Fatalf("joined as %s, want %s: %v", id, created, err)
 		}
-		c, err := LoadConfig(o.Dir)
+		c, err := config.Load(o.Dir)
 		for i := range c.Chains { // The operator enters only the missing URLs.
 			c.Chains[i].URL = cmp.Or(c.Chains[i].URL, "http://127.0.0.1:3")
 		}

@@ -9,8 +9,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/node/internal/journal"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/node/internal/objectstore"
+	"github.com/coffer-network/coffer/node/keybackup"
 )
 
 // JournalCheck is the result of CheckJournal.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
-	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // archiveMarginMiB is how far above low_mib the archive begins to shrink, so that the next

@@ -15,7 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/prometheus/client_golang/prometheus"
@@ -55,7 +55,7 @@ func newArchivingNode(t *testing.T) *archivingNode {
 	server := httptest.NewServer(api.New(apitest.New(t), api.Config{Log: log, LogArchive: a.archive}))
 	t.Cleanup(server.Close)
 	disk := &room{}
-	disk.limit(DiskLimits{})
+	disk.limit(config.DiskLimits{})
 	return &archivingNode{a, t, c, disk, server.URL}
 }
 
@@ -173,7 +173,7 @@ func TestLogArchiveFailureDoesNotStopTheNode(t *testing.T) {
 
 func TestLogArchiveShrinksBeforeTheDiskIsLow(t *testing.T) {
 	disk := &room{}
-	disk.limit(DiskLimits{LowMiB: 1000, LogMiB: 500})
+	disk.limit(config.DiskLimits{LowMiB: 1000, LogMiB: 500})
 	for freeMiB, wantMiB := range map[uint64]int64{100_000: 500, 1300: 444, 1100: 244} {
 		disk.bytes.Store(freeMiB * config.MiB)
 		if got := disk.archiveBudget(400 * config.MiB); got != wantMiB*config.MiB {

@@ -22,8 +22,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/history"
-	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
@@ -171,7 +171,7 @@ func play(t *testing.T, make func(t *testing.T, now func(*ledger.Genesis)) *clus
 			}}
 			d.disk.mib = 4096
 			d.chains = workertest.Chains(t, c.s.Genesis)
-			d.room = d.disk.room(t, DiskLimits{})
+			d.room = d.disk.room(t, config.DiskLimits{})
 			l.members = append(l.members, d)
 		}
 		for _, d := range l.members {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
@@ -18,7 +18,7 @@ type member struct {
 	metrics *metrics.Counters
 	proof   worker.Proof
 
-	cfg      Config // as at the start, with the name from the genesis; a reload does not change it
+	cfg      config.Config // as at the start, with the name from the genesis; a reload does not change it
 	settings *config.Live
 }
 

@@ -20,21 +20,21 @@ import (
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/archive"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/observing"
-	"github.com/coffer-network/coffer/node/internal/policy"
-	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/policy"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/web"
@@ -48,7 +48,7 @@ type Node struct {
 	key ed25519.PrivateKey
 	reg *prometheus.Registry
 
-	liar Traitor // nil: an honest node
+	liar config.Traitor // nil: an honest node
 	tss  *tss.Signer
 	raft *raftlog.Store
 
@@ -66,13 +66,13 @@ type Node struct {
 
 // Open opens what a node keeps on disk and joins its peers. Run does the work;
 // Close must follow either way. A wrong passphrase is keystore.ErrPassphrase.
-func Open(cfg Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (*Node, error) {
+func Open(cfg config.Config, g ledger.Genesis, passphrase []byte, log *slog.Logger) (*Node, error) {
 	return open(cfg, g, log, func() (*keystore.Keystore, ed25519.PrivateKey, error) {
 		return datadir.OpenKeystore(cfg.Dir, passphrase, log)
 	})
 }
 
-func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keystore.Keystore, ed25519.PrivateKey, error)) (_ *Node, err error) {
+func open(cfg config.Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keystore.Keystore, ed25519.PrivateKey, error)) (_ *Node, err error) {
 	if err := cfg.Validate(g); err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
@@ -145,7 +145,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Node: journalView{&n.backend}, Cluster: n.app.state.Cluster, Member: n.self, Keys: n.keys, Records: n.app.records, Log: n.log, Metrics: n.reg,
 	})
 	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log, flushJournal: n.app.journal.Flush}
-	users := config.Users{Member: m, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
+	users := config.Users{Member: m, History: n.history, LimitDisk: func(l config.DiskLimits) { n.room.limit(l) }}
 	if n.settings, err = config.NewLive(cfg, g, users); err != nil {
 		return nil, err
 	}

@@ -8,14 +8,15 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/peerstatus"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
 // listPeers returns a report of the other members in the ledger and in node.toml, with none connected.
-func listPeers(c Config, v *ledger.State, self ledger.MemberID) peerstatus.Report {
+func listPeers(c config.Config, v *ledger.State, self ledger.MemberID) peerstatus.Report {
 	r := peerstatus.Report{Genesis: v.Cluster}
 	for _, p := range configuredPeers(c, v, nil, nil) {
 		if p.ID != self && p.Role == p2p.Member {
@@ -70,7 +71,7 @@ func (n *backend) logGenesisMismatch(ctx context.Context) {
 
 // DiagnosePeers tests the connection to each other member, and compares its genesis. It needs no passphrase. If no
 // node of this release responds in c.Dir, it tests the members that the genesis and node.toml list.
-func DiagnosePeers(ctx context.Context, c Config, g ledger.Genesis) (Diagnosis, error) {
+func DiagnosePeers(ctx context.Context, c config.Config, g ledger.Genesis) (config.Diagnosis, error) {
 	asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	var running peerstatus.Report
@@ -79,11 +80,11 @@ func DiagnosePeers(ctx context.Context, c Config, g ledger.Genesis) (Diagnosis, 
 	}
 	self, err := datadir.ReadIdentity(c.Dir)
 	if err != nil {
-		return Diagnosis{}, err
+		return config.Diagnosis{}, err
 	}
 	v, err := ledger.NewState(g)
 	if err != nil {
-		return Diagnosis{}, err
+		return config.Diagnosis{}, err
 	}
 	return listPeers(c, v, self).Diagnose(ctx), nil
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // The files were written, the nodes ran again, and the operators then pass the old files.
@@ -19,11 +19,11 @@ func TestQuench_OldFilesDoNotOverrideNewerPromises(t *testing.T) {
 	}
 	s := &step{files: r.files(0, 1, 2, 3)}
 	r.promises(1, r.after([]byte("a payout")))
-	if err := r.sign(1, s); !errors.Is(err, ErrHistories) || !strings.Contains(err.Error(), "--out") {
+	if err := r.sign(1, s); !errors.Is(err, recovery.ErrHistories) || !strings.Contains(err.Error(), "--out") {
 		t.Fatalf("a seat signs a history without what it has promised since: %v", err)
 	}
 	s.history = "node-1"
-	noError(t, r.read(1, s, func(q *Quench, _ []ledger.MemberSig) error {
+	noError(t, r.read(1, s, func(q *recovery.Quench, _ []ledger.MemberSig) error {
 		if len(q.Overridden) != 1 {
 			t.Errorf("warnings: %q, want one about this node", q.Overridden)
 		}

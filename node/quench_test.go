@@ -14,9 +14,9 @@ import (
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/history"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -71,7 +71,7 @@ func TestQuench_NamedHistorySettlesAContradiction(t *testing.T) {
 		if err == nil {
 			q.Close()
 		}
-		if errors.Is(err, ErrHistories) {
+		if errors.Is(err, recovery.ErrHistories) {
 			t.Errorf("--history %s: %v", x.what, err)
 		}
 	}
@@ -167,7 +167,7 @@ type step struct {
 	signatures  []string
 }
 
-func (r *ruin) read(i int, s *step, f func(*Quench, []ledger.MemberSig) error) error {
+func (r *ruin) read(i int, s *step, f func(*recovery.Quench, []ledger.MemberSig) error) error {
 	q, err := ReadQuench(r.dirs[i], []byte("p"), s.files, s.gone, s.history)
 	if err != nil {
 		return err
@@ -181,7 +181,7 @@ func (r *ruin) read(i int, s *step, f func(*Quench, []ledger.MemberSig) error) e
 }
 
 func (r *ruin) sign(i int, s *step) error {
-	return r.read(i, s, func(q *Quench, sigs []ledger.MemberSig) error {
+	return r.read(i, s, func(q *recovery.Quench, sigs []ledger.MemberSig) error {
 		line, err := q.Sign(sigs)
 		if err == nil {
 			s.signatures = append(s.signatures, line)
@@ -194,7 +194,7 @@ func (r *ruin) sign(i int, s *step) error {
 func (r *ruin) begin(s *step, seats ...int) (state *ledger.State) {
 	r.t.Helper()
 	for _, i := range seats {
-		noError(r.t, r.read(i, s, func(q *Quench, sigs []ledger.MemberSig) error {
+		noError(r.t, r.read(i, s, func(q *recovery.Quench, sigs []ledger.MemberSig) error {
 			head, _, err := q.Begin(sigs)
 			if state != nil && head != state.Head {
 				r.t.Errorf("seat %d begins at another head", i)
@@ -226,11 +226,11 @@ func TestQuench_NamedHistoryOverridesTheOthers(t *testing.T) {
 		r.forks(i, []byte("another"), []byte("and"), []byte("more"))
 	}
 	s := &step{files: r.files(0, 1, 2, 3)}
-	if err := r.sign(0, s); !errors.Is(err, ErrHistories) {
+	if err := r.sign(0, s); !errors.Is(err, recovery.ErrHistories) {
 		t.Fatalf("without --history: %v", err)
 	}
 	s.history = "node-1"
-	noError(t, r.read(1, s, func(q *Quench, _ []ledger.MemberSig) error {
+	noError(t, r.read(1, s, func(q *recovery.Quench, _ []ledger.MemberSig) error {
 		if len(q.Overridden) != 2 || !strings.HasPrefix(q.Overridden[0], "node-2 has approved") || len(q.Holders) != 4 {
 			t.Errorf("%d seats hold key shares, warnings: %q", len(q.Holders), q.Overridden)
 		}
@@ -252,7 +252,7 @@ func TestQuench_NamedHistoryOverridesTheOthers(t *testing.T) {
 		t.Errorf("the accounts' histories end at height %d, the common log at %d", last, r.State.Height)
 	}
 	noError(t, store.Close(), r.start(0), r.start(1), r.start(3))
-	for _, err := range []error{r.sign(1, s), r.read(1, s, func(q *Quench, sigs []ledger.MemberSig) error {
+	for _, err := range []error{r.sign(1, s), r.read(1, s, func(q *recovery.Quench, sigs []ledger.MemberSig) error {
 		_, _, err := q.Begin(sigs)
 		return err
 	})} {
@@ -265,7 +265,7 @@ func TestQuench_NamedHistoryOverridesTheOthers(t *testing.T) {
 func TestQuench_SeatGivenUp(t *testing.T) {
 	r := newRuin(t)
 	r.forks(0)
-	if err := r.sign(0, &step{files: r.files(0, 1)}); !errors.Is(err, ErrSharesLost) {
+	if err := r.sign(0, &step{files: r.files(0, 1)}); !errors.Is(err, recovery.ErrSharesLost) {
 		t.Errorf("with the key shares of two seats: %v", err)
 	}
 	s := &step{files: r.files(0, 1, 2), gone: []string{"node-4"}}
@@ -297,11 +297,11 @@ func TestQuench_WhoCanVerifyASnapshot(t *testing.T) {
 	}
 
 	noError(t, sign(2)) // its log differs, but only behind the snapshot
-	if err := sign(1); !errors.Is(err, ErrUnseen) {
+	if err := sign(1); !errors.Is(err, recovery.ErrUnseen) {
 		t.Errorf("a survivor older than the snapshot: %v", err)
 	}
 	for _, p := range []consensus.Checkpoint{snapshot, {Height: r.State.Height, Head: ledger.Hash{1}}} {
-		if checkpoint(3, p); !errors.Is(sign(3), ErrUnseen) {
+		if checkpoint(3, p); !errors.Is(sign(3), recovery.ErrUnseen) {
 			t.Errorf("a restored seat signs with checkpoint %s", p)
 		}
 	}

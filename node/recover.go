@@ -13,42 +13,29 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/signing"
+	"github.com/coffer-network/coffer/node/keybackup"
+	"github.com/coffer-network/coffer/node/recovery"
 )
-
-// Package recovery defines and documents the types of a complete recovery.
-type (
-	RecoveryOptions     = recovery.Options
-	RecoveryPlan        = recovery.Plan
-	RecoveryParticipant = recovery.Participant
-	RecoveryOutcome     = recovery.Outcome
-)
-
-// DefaultRecoveryWait is the default of RecoveryOptions.Wait.
-const DefaultRecoveryWait = recovery.DefaultWait
-
-// ErrIncomplete means that too few witnesses can prove a history complete.
-var ErrIncomplete = recovery.ErrIncomplete
 
 // Recover takes the stopped node in dir through a complete recovery, together with the other operators.
-func Recover(ctx context.Context, dir string, passphrase []byte, o RecoveryOptions) (RecoveryOutcome, error) {
+func Recover(ctx context.Context, dir string, passphrase []byte, o recovery.Options) (recovery.Outcome, error) {
 	if runs(dir) {
-		return RecoveryOutcome{}, errors.New("the node is running: stop it first")
+		return recovery.Outcome{}, errors.New("the node is running: stop it first")
 	}
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
-		return RecoveryOutcome{}, err
+		return recovery.Outcome{}, err
 	}
 	return recovery.Complete(ctx, n, o)
 }
 
 // RecoverFrom is Recover for a node that has lost its disk. It first restores a backup into dir, unless an earlier call
 // has left that member there. If the recovery fails before the node has signed, it removes what it has restored.
-func RecoverFrom(ctx context.Context, dir string, passphrase []byte, o RecoveryOptions, backup string, by ...age.Identity) (out RecoveryOutcome, err error) {
-	h, err := ReadBackupHeader(backup)
+func RecoverFrom(ctx context.Context, dir string, passphrase []byte, o recovery.Options, backup string, by ...age.Identity) (out recovery.Outcome, err error) {
+	h, err := keybackup.ReadBackupHeader(backup)
 	if err != nil {
 		return out, err
 	}
@@ -59,7 +46,7 @@ func RecoverFrom(ctx context.Context, dir string, passphrase []byte, o RecoveryO
 		return out, err
 	}
 	before, _ := os.ReadDir(dir) // Restore reports an unreadable directory.
-	if _, err := Restore(backup, RestoreOptions{Dir: dir, Passphrase: passphrase, Alone: true}, by...); err != nil {
+	if _, err := keybackup.Restore(backup, keybackup.RestoreOptions{Dir: dir, Passphrase: passphrase, Alone: true}, by...); err != nil {
 		return out, err
 	}
 	if out, err = Recover(ctx, dir, passphrase, o); out.Signed {
@@ -79,7 +66,7 @@ const chainCheckTime = 2 * time.Minute
 // checkChains fails if a chain has used a coin, nonce or payment number that v has not planned to use. That reveals
 // outdated records even if their operators believe in them. An unreadable chain yields only a warning, because the
 // running node makes the same check before each signature.
-func checkChains(ctx context.Context, cfg Config, v *ledger.State) (warnings []string, err error) {
+func checkChains(ctx context.Context, cfg config.Config, v *ledger.State) (warnings []string, err error) {
 	all, err := config.OpenListedChains(cfg, v.Listing)
 	if err != nil {
 		return nil, err

@@ -15,9 +15,9 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // inRaftDir opens member i's Raft directory with a ledger at genesis.
@@ -75,7 +75,7 @@ func TestRecoverAged_UnprovenSnapshotVerifiesNothing(t *testing.T) {
 		p.Close()
 	})
 	_ = r.wantUnchanged(nil, "only 1 members can verify its snapshot")
-	if err := r.sign(0, &step{files: r.files(0, 1, 2, 3), history: "node-4"}); !errors.Is(err, ErrUnseen) {
+	if err := r.sign(0, &step{files: r.files(0, 1, 2, 3), history: "node-4"}); !errors.Is(err, recovery.ErrUnseen) {
 		t.Errorf("manual recovery: %v", err)
 	}
 }
@@ -127,7 +127,7 @@ func TestRecoverAged_DamagedSnapshotBesideAJournal(t *testing.T) {
 	b, err := os.ReadFile(files[0])
 	b[len(b)-100] ^= 1
 	noError(t, err, os.WriteFile(files[0], b, 0o600))
-	r.wantRecovered(func(_ int, o *RecoveryOptions) { o.Wait /= 6 }, 0, 1, 2)
+	r.wantRecovered(func(_ int, o *recovery.Options) { o.Wait /= 6 }, 0, 1, 2)
 }
 
 func TestRecoverAged_SecondDisaster(t *testing.T) {

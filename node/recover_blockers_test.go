@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"filippo.io/age"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 func TestRecoverWarnsOfWhatBlocksTheRefresh(t *testing.T) {
@@ -16,24 +18,24 @@ func TestRecoverWarnsOfWhatBlocksTheRefresh(t *testing.T) {
 	r.journals(0, 1, 2, 3)
 	key, err := age.GenerateX25519Identity()
 	noError(t, err)
-	folder := func(c *Config, dir string) {
+	folder := func(c *config.Config, dir string) {
 		c.BackupTo.Folder, c.BackupTo.Recipients = dir, []string{key.Recipient().String()}
 	}
-	for i, change := range []func(*Config){
-		func(c *Config) { folder(c, t.TempDir()) },
-		func(c *Config) { folder(c, filepath.Join(t.TempDir(), "missing")) },
-		func(*Config) {},
-		func(c *Config) {
-			c.Chains = append(c.Chains, ChainConfig{Name: "Solana", URL: "http://127.0.0.1:1"})
+	for i, change := range []func(*config.Config){
+		func(c *config.Config) { folder(c, t.TempDir()) },
+		func(c *config.Config) { folder(c, filepath.Join(t.TempDir(), "missing")) },
+		func(*config.Config) {},
+		func(c *config.Config) {
+			c.Chains = append(c.Chains, config.ChainConfig{Name: "Solana", URL: "http://127.0.0.1:1"})
 			noError(t, os.RemoveAll(c.BackupTo.Journal), os.Mkdir(c.BackupTo.Journal, 0o700))
 		},
 	} {
-		cfg, err := LoadConfig(r.dirs[i])
+		cfg, err := config.Load(r.dirs[i])
 		change(&cfg)
 		noError(t, err, cfg.Save())
 	}
 	var early [4]string
-	outs, errs := r.recover(func(i int, o *RecoveryOptions) { o.Progress = func(text string) { early[i] += text } }, 0, 1, 2, 3)
+	outs, errs := r.recover(func(i int, o *recovery.Options) { o.Progress = func(text string) { early[i] += text } }, 0, 1, 2, 3)
 	noError(t, errs[:]...)
 	for i, want := range [][]string{nil, {"cannot write a backup"}, nil, {"would not start", "no longer holds this node's journal"}} {
 		got := outs[i].Plan.RefreshBlockers

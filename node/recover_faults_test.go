@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // withholding makes the members confirm the plan, and then fail before they sign.
-func (r *ruin) withholding(members ...int) func(int, *RecoveryOptions) {
-	return func(i int, o *RecoveryOptions) {
+func (r *ruin) withholding(members ...int) func(int, *recovery.Options) {
+	return func(i int, o *recovery.Options) {
 		if slices.Contains(members, i) {
-			o.Confirm = func(RecoveryPlan) error { return os.Remove(filepath.Join(r.dirs[i], "raft.recovery", "chosen")) }
+			o.Confirm = func(recovery.Plan) error { return os.Remove(filepath.Join(r.dirs[i], "raft.recovery", "chosen")) }
 		}
 	}
 }
@@ -24,7 +25,7 @@ func (r *ruin) withholding(members ...int) func(int, *RecoveryOptions) {
 func (r *ruin) insists(i int) {
 	s := &step{files: r.files(0, 1, 2, 3), history: r.genesis.Epoch.Members[i].Name}
 	own, err := os.ReadFile(s.files[i])
-	noError(r.t, err, r.read(i, s, func(q *Quench, _ []ledger.MemberSig) error {
+	noError(r.t, err, r.read(i, s, func(q *recovery.Quench, _ []ledger.MemberSig) error {
 		_, err := q.Sign(nil)
 		dir := filepath.Join(r.dirs[i], "raft.recovery")
 		return errors.Join(err, os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "records"), own, 0o600),
@@ -58,7 +59,7 @@ func TestRecoverFault_UncommittedEntryBesideAnIntactJournal(t *testing.T) {
 	r.promises(0, r.State)
 	r.Tick(1000)
 	r.journals(1, 2)
-	_, errs := r.recover(func(_ int, o *RecoveryOptions) { o.Gone = o.Without }, 0, 1, 2)
+	_, errs := r.recover(func(_ int, o *recovery.Options) { o.Gone = o.Without }, 0, 1, 2)
 	noError(t, errs[0])
 }
 
@@ -85,7 +86,7 @@ func TestRecoverFault_MemberThatRejectsTheTrueHistoryIsNamed(t *testing.T) {
 	r.journals(0, 1, 2)
 	r.insists(3)
 	if _, errs := r.recover(nil, 0, 1, 2, 3); errs[0] == nil || !strings.Contains(errs[0].Error(), "node-4 rejects") {
-		t.Errorf("ErrIncomplete: %v; %v", errors.Is(errs[0], ErrIncomplete), errs[0])
+		t.Errorf("ErrIncomplete: %v; %v", errors.Is(errs[0], recovery.ErrIncomplete), errs[0])
 	}
 }
 
@@ -131,7 +132,7 @@ func TestRecoverFault_ManualRecoveryPassesOverADroppedJournal(t *testing.T) {
 	noError(t, r.start(0))
 	restored := ruinOf(t, r.cluster)
 	r.dirs[1], r.dirs[2] = restored.dirs[1], restored.dirs[2]
-	_ = r.read(1, &step{files: r.files(0, 1, 2, 3)}, func(q *Quench, _ []ledger.MemberSig) error {
+	_ = r.read(1, &step{files: r.files(0, 1, 2, 3)}, func(q *recovery.Quench, _ []ledger.MemberSig) error {
 		if _, err := q.Sign(nil); err == nil && q.State.Epoch().Number < epoch {
 			t.Errorf("signed epoch %d although a file has epoch %d; warnings: %q", q.State.Epoch().Number, epoch, q.Overridden)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -37,7 +38,7 @@ func TestRecoverComparesItsHistoryWithLitecoin(t *testing.T) {
 		}))
 		t.Cleanup(endpoint.Close)
 		cfg := testConfig(t.TempDir())
-		cfg.Chains = append(cfg.Chains, ChainConfig{Name: ledger.Litecoin, URL: endpoint.URL})
+		cfg.Chains = append(cfg.Chains, config.ChainConfig{Name: ledger.Litecoin, URL: endpoint.URL})
 		warnings, err := checkChains(t.Context(), cfg, c.State)
 		if (err != nil) != spent || spent && !strings.Contains(err.Error(), ltc.ID) || strings.Contains(fmt.Sprint(warnings), "with ltc") {
 			t.Errorf("the coin is spent: %t, the warnings are %q, and the error is %v", spent, warnings, err)

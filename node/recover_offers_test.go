@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // startsFrom returns the state with which member i starts.
@@ -59,7 +60,7 @@ func TestRecoverOffers_TailCannotSeizeARepaidEscrow(t *testing.T) {
 	}
 	r.Log = slices.Delete(r.Log, journaled, repaid)
 	r.forks(3)
-	if _, errs := r.recover(nil, 0, 1, 3); !errors.Is(errs[0], ErrIncomplete) || !strings.Contains(errs[0].Error(), "it comes from a disk") {
+	if _, errs := r.recover(nil, 0, 1, 3); !errors.Is(errs[0], recovery.ErrIncomplete) || !strings.Contains(errs[0].Error(), "it comes from a disk") {
 		t.Fatalf("without node-3: %v", errs[0])
 	}
 	_, errs := r.recover(nil, 0, 1, 2, 3)
@@ -122,7 +123,7 @@ func TestRecoverOffers_WithheldJournalCostsOnlyTime(t *testing.T) {
 		}
 		noError(t, err, os.Truncate(served+".open", 0))
 	}
-	_, errs := r.recover(func(i int, o *RecoveryOptions) {
+	_, errs := r.recover(func(i int, o *recovery.Options) {
 		o.Progress = func(text string) {
 			if step := map[int]func(){0: withhold, 3: keepCopy}[i]; step != nil && strings.HasPrefix(text, "Verifying the history of node-4") {
 				step()
@@ -153,7 +154,7 @@ func TestRecoverOffers_DiskBesideAJournalCorroboratesOnRequest(t *testing.T) {
 	r.forks(0)
 	r.forks(1)
 	_ = r.wantUnchanged(nil, "--signed-without-journal")
-	r.wantRecovered(func(i int, o *RecoveryOptions) { o.SignedWithoutJournal = i == 0 }, 0, 1, 2, 3)
+	r.wantRecovered(func(i int, o *recovery.Options) { o.SignedWithoutJournal = i == 0 }, 0, 1, 2, 3)
 }
 
 // Three witnesses have signed a disk's history, whose snapshot is newer than the journals. The second disk then fails.

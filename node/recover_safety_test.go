@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // The journals lack the last seconds, in which members counted a deposit and then reported its block as scanned.
@@ -40,7 +41,7 @@ func TestRecoverSafety_OfferedTailCannotSkipADeposit(t *testing.T) {
 	reports := r.Log[counted:]
 	r.Log = r.Log[:journaled]
 	r.forks(3, reports...)
-	_ = r.wantUnchanged(func(i int, o *RecoveryOptions) { o.SignedWithoutJournal = i == 2 }, "it comes from a disk")
+	_ = r.wantUnchanged(func(i int, o *recovery.Options) { o.SignedWithoutJournal = i == 2 }, "it comes from a disk")
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:3]...)
 	v := r.startsFrom(0)
@@ -93,7 +94,7 @@ func TestRecoverSafety_NobodySignsWhatTheLedgerRejects(t *testing.T) {
 		}
 	}
 	run := func(gone []string) error {
-		_, errs := r.recover(func(i int, o *RecoveryOptions) {
+		_, errs := r.recover(func(i int, o *recovery.Options) {
 			o.Peers, o.Listen, o.Without, o.Gone = peers, peers[idOf(r.keys[i]).String()], lost, gone
 		}, members...)
 		return errs[members[0]]

@@ -21,12 +21,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/archive"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
-	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // certifiedLog presents a ruin's log to a journal's writer.
@@ -93,8 +94,8 @@ func unusedAddr() string {
 }
 
 // recover runs the command of the given members at new addresses, and without the others.
-func (r *ruin) recover(change func(i int, o *RecoveryOptions), members ...int) (outs [4]RecoveryOutcome, errs [4]error) {
-	shared := RecoveryOptions{Peers: map[string]string{}, Wait: 3 * time.Minute, Confirm: func(RecoveryPlan) error { return nil }}
+func (r *ruin) recover(change func(i int, o *recovery.Options), members ...int) (outs [4]recovery.Outcome, errs [4]error) {
+	shared := recovery.Options{Peers: map[string]string{}, Wait: 3 * time.Minute, Confirm: func(recovery.Plan) error { return nil }}
 	for i, m := range r.genesis.Epoch.Members {
 		if shared.Peers[m.Name] = unusedAddr(); !slices.Contains(members, i) {
 			shared.Without = append(shared.Without, m.Name)
@@ -113,7 +114,7 @@ func (r *ruin) recover(change func(i int, o *RecoveryOptions), members ...int) (
 }
 
 // wantRecovered recovers the members, and checks that they start from the end of the ruin's log.
-func (r *ruin) wantRecovered(change func(int, *RecoveryOptions), members ...int) RecoveryPlan {
+func (r *ruin) wantRecovered(change func(int, *recovery.Options), members ...int) recovery.Plan {
 	r.t.Helper()
 	outs, errs := r.recover(change, members...)
 	noError(r.t, errs[:]...)
@@ -128,7 +129,7 @@ func (r *ruin) wantRecovered(change func(int, *RecoveryOptions), members ...int)
 }
 
 // wantUnchanged checks that all four commands fail, the first with the given text, and that no node has signed.
-func (r *ruin) wantUnchanged(change func(int, *RecoveryOptions), text string) error {
+func (r *ruin) wantUnchanged(change func(int, *recovery.Options), text string) error {
 	r.t.Helper()
 	_, errs := r.recover(change, 0, 1, 2, 3)
 	if errs[0] == nil || !strings.Contains(errs[0].Error(), text) {
@@ -144,7 +145,7 @@ func (r *ruin) wantUnchanged(change func(int, *RecoveryOptions), text string) er
 	return errs[0]
 }
 
-func witnessesOf(p RecoveryPlan) string {
+func witnessesOf(p recovery.Plan) string {
 	var kinds []string
 	for _, m := range p.Participants {
 		kinds = append(kinds, m.Witness)
@@ -163,7 +164,7 @@ func TestRecoverAllDisksFromTheNewestJournal(t *testing.T) {
 	if p := r.wantRecovered(nil, 0, 1, 2, 3); p.Of != "node-3" || witnessesOf(p) != "journal,journal,journal,journal" || len(p.Warnings) != 2 {
 		t.Errorf("plan %+v", p)
 	}
-	if cfg, err := LoadConfig(r.dirs[0]); err != nil || len(cfg.Peers) != 3 || cfg.Listen == testConfig("").Listen {
+	if cfg, err := config.Load(r.dirs[0]); err != nil || len(cfg.Peers) != 3 || cfg.Listen == testConfig("").Listen {
 		t.Errorf("the new addresses were not saved: %v, %v", cfg.Peers, err)
 	}
 }
@@ -204,8 +205,8 @@ func TestRecoverWithTooFewWitnessesLeavesTheManualRecovery(t *testing.T) {
 	r.journals(1)
 	r.Tick(90_000)
 	r.journals(2)
-	err := r.wantUnchanged(func(i int, o *RecoveryOptions) { o.SignedWithoutJournal = i == 2 }, "node-3 is not a witness: it may have signed without")
-	if !errors.Is(err, ErrIncomplete) || !strings.Contains(err.Error(), "node-4 is not a witness: its log was lost, and it has no journal") {
+	err := r.wantUnchanged(func(i int, o *recovery.Options) { o.SignedWithoutJournal = i == 2 }, "node-3 is not a witness: it may have signed without")
+	if !errors.Is(err, recovery.ErrIncomplete) || !strings.Contains(err.Error(), "node-4 is not a witness: its log was lost, and it has no journal") {
 		t.Error(err)
 	}
 	s := &step{files: r.files(0, 1, 2, 3)}
@@ -229,12 +230,12 @@ func TestRecoverBindsNobodyUnlessAllConfirm(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
 	r.journals(0, 1, 2, 3)
-	_ = r.wantUnchanged(func(i int, o *RecoveryOptions) {
+	_ = r.wantUnchanged(func(i int, o *recovery.Options) {
 		if i == 3 {
-			o.Confirm = func(RecoveryPlan) error { return errors.New("no") }
+			o.Confirm = func(recovery.Plan) error { return errors.New("no") }
 		}
 	}, "node-4 has ended its command without sending its confirmation")
-	if p := r.wantRecovered(func(_ int, o *RecoveryOptions) { o.Gone = o.Without }, 0, 1, 2); !slices.Equal(p.Removed, []string{"node-4"}) {
+	if p := r.wantRecovered(func(_ int, o *recovery.Options) { o.Gone = o.Without }, 0, 1, 2); !slices.Equal(p.Removed, []string{"node-4"}) {
 		t.Errorf("plan %+v", p)
 	}
 }
@@ -299,11 +300,11 @@ func TestFailedRecoveryRemovesWhatItRestored(t *testing.T) {
 	noError(t, testConfig(old).Save())
 	_, err := Backup(old, backup, []byte("p"), to)
 	noError(t, err)
-	_, err = RecoverFrom(t.Context(), dir, []byte("p"), RecoveryOptions{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
+	_, err = RecoverFrom(t.Context(), dir, []byte("p"), recovery.Options{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
 	if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "it was restored from a backup, and it has no journal") || len(left) != 1 {
 		t.Errorf("error %v, files %v", err, left)
 	}
-	_, err = RecoverFrom(t.Context(), old, []byte("p"), RecoveryOptions{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
+	_, err = RecoverFrom(t.Context(), old, []byte("p"), recovery.Options{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
 	if _, missing := os.Stat(filepath.Join(old, "keystore")); err == nil || !strings.Contains(err.Error(), "The backup was not read") || missing != nil {
 		t.Errorf("with an existing node: %v, %v", err, missing)
 	}
@@ -325,7 +326,7 @@ func TestRecoverNoticesAnUnplannedTransaction(t *testing.T) {
 	}))
 	defer endpoint.Close()
 	for _, dir := range r.dirs {
-		cfg, err := LoadConfig(dir)
+		cfg, err := config.Load(dir)
 		noError(t, err)
 		cfg.Chains[1].URL = endpoint.URL
 		noError(t, cfg.Save())

@@ -5,32 +5,19 @@ import (
 	"path/filepath"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/archive"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/prometheus/client_golang/prometheus"
-)
-
-// Package recovery defines and documents the types and errors of repairs and disaster recovery.
-type (
-	Quench      = recovery.Quench
-	SeatHistory = recovery.SeatHistory
-	Repairs     = recovery.Repairs
-)
-
-var (
-	ErrHistories  = recovery.ErrHistories  // the members' histories contradict each other
-	ErrSharesLost = recovery.ErrSharesLost // too few key shares remain to sign
-	ErrUnseen     = recovery.ErrUnseen     // this node cannot verify the history by itself
-	ErrLogWhole   = recovery.ErrLogWhole   // the log is intact and need not be fetched again
 )
 
 // WriteHistory writes the log of the stopped node in dir, and the list of its key shares, to a new
 // file for disaster recovery.
-func WriteHistory(dir string, passphrase []byte, file string) (SeatHistory, error) {
+func WriteHistory(dir string, passphrase []byte, file string) (recovery.SeatHistory, error) {
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
-		return SeatHistory{}, err
+		return recovery.SeatHistory{}, err
 	}
 	return recovery.WriteHistory(n, file)
 }
@@ -38,7 +25,7 @@ func WriteHistory(dir string, passphrase []byte, file string) (SeatHistory, erro
 // ReadQuench chooses one history from the files of all members, on the stopped node in dir. gone
 // names the members to remove. of names the member whose history is taken even if others contradict
 // it; if it is empty, the newest history is taken. The caller must close the result.
-func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) (*Quench, error) {
+func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) (*recovery.Quench, error) {
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
 		return nil, err
@@ -48,33 +35,20 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 
 // Repair finds out why the stopped node in dir cannot take part in consensus, and fixes it. The node keeps its
 // persisted approval, and keeps its log unless that is lost, damaged or at a false position.
-func Repair(dir string, passphrase []byte) (Repairs, error) {
+func Repair(dir string, passphrase []byte) (recovery.Repairs, error) {
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
-		return Repairs{}, err
+		return recovery.Repairs{}, err
 	}
 	return recovery.Repair(n)
 }
 
-// Refetch makes the stopped node in dir fetch its log from the other members at its next start. It returns where
-// the rest of the old log was moved, which may be deleted once the node has caught up. The keystore must be intact,
-// and no vote is needed. Refetch fails if the node is running.
-func Refetch(dir string, passphrase []byte) (aside string, err error) {
-	return recovery.Refetch(dir, passphrase, false)
-}
-
-// ForceRefetch is Refetch for a log that appears to be intact. The node does not vote until it has caught up, so
-// the other members must be able to elect a leader without it.
-func ForceRefetch(dir string, passphrase []byte) (aside string, err error) {
-	return recovery.Refetch(dir, passphrase, true)
-}
-
 func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
-	g, err := LoadGenesis(dir)
+	g, err := datadir.LoadGenesis(dir)
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		return nil, err
 	}

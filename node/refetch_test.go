@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // A node whose log is missing or damaged reports that in one line, which names the command that restores it. That
@@ -23,7 +24,7 @@ func TestRefetch(t *testing.T) {
 	open := func() error {
 		n, err := Open(testConfig(dir), g, []byte(testPassphrase), slog.New(slog.DiscardHandler))
 		if err == nil {
-			if _, err := Refetch(dir, []byte(testPassphrase)); err == nil || errors.Is(err, ErrLogWhole) {
+			if _, err := recovery.Refetch(dir, []byte(testPassphrase), false); err == nil || errors.Is(err, recovery.ErrLogWhole) {
 				t.Errorf("refetch of a running node: %v", err)
 			}
 			err = n.Close()
@@ -62,7 +63,7 @@ func TestRefetch(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := Refetch(dir, []byte(testPassphrase)); !errors.Is(err, ErrLogWhole) {
+			if _, err := recovery.Refetch(dir, []byte(testPassphrase), false); !errors.Is(err, recovery.ErrLogWhole) {
 				t.Errorf("refetch of a whole log: %v", err)
 			}
 			spoil()
@@ -71,10 +72,10 @@ func TestRefetch(t *testing.T) {
 				t.Fatalf("started: %v", err)
 			}
 			t.Log(err)
-			if _, err := Refetch(dir, []byte("wrong")); err == nil {
+			if _, err := recovery.Refetch(dir, []byte("wrong"), false); err == nil {
 				t.Error("with another passphrase")
 			}
-			aside, err := Refetch(dir, []byte(testPassphrase))
+			aside, err := recovery.Refetch(dir, []byte(testPassphrase), false)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,7 +16,8 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/background"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -53,7 +54,7 @@ func TestReload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +138,7 @@ func TestReloadWorksAfterARewind(t *testing.T) {
 	dir := datadirtest.Dir(t, keys[0], "p")
 	file := testConfig(dir)
 	noError(t, SaveGenesis(dir, g), file.Save())
-	cfg, err := LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	noError(t, err)
 	n, err := Open(cfg, g, []byte("p"), quietLog)
 	noError(t, err)

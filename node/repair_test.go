@@ -15,8 +15,8 @@ import (
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // bars writes the file by which a node refuses to start without a rules version.
@@ -26,14 +26,14 @@ func (r *ruin) bars(i int, rules uint64) {
 }
 
 // refusesUntilRepaired checks that seat i names the repair, and starts after it.
-func (r *ruin) refusesUntilRepaired(i int) Repairs {
+func (r *ruin) refusesUntilRepaired(i int) recovery.Repairs {
 	r.t.Helper()
 	if err := r.start(i); err == nil || !strings.Contains(err.Error(), "coffer node repair --dir "+r.dirs[i]) {
 		r.t.Fatalf("before the repair: %v", err)
 	}
 	done, err := Repair(r.dirs[i], []byte("p"))
 	noError(r.t, err)
-	if again, err := Repair(r.dirs[i], []byte("p")); again != (Repairs{}) || err != nil {
+	if again, err := Repair(r.dirs[i], []byte("p")); again != (recovery.Repairs{}) || err != nil {
 		r.t.Errorf("a second repair: %+v, %v", again, err)
 	}
 	noError(r.t, r.start(i))
@@ -54,12 +54,12 @@ func TestRepair_KeepsTheLog(t *testing.T) {
 			log.Close())
 	})
 	for range 2 { // first the term alone, then the bar too
-		if _, err := Refetch(r.dirs[0], []byte("p")); err == nil || !strings.Contains(err.Error(), "coffer node repair") {
+		if _, err := recovery.Refetch(r.dirs[0], []byte("p"), false); err == nil || !strings.Contains(err.Error(), "coffer node repair") {
 			t.Fatalf("refetch gave up a log that every member may need: %v", err)
 		}
 		r.bars(0, 99)
 	}
-	if done := r.refusesUntilRepaired(0); done != (Repairs{Rules: 99, Term: math.MaxUint64}) {
+	if done := r.refusesUntilRepaired(0); done != (recovery.Repairs{Rules: 99, Term: math.MaxUint64}) {
 		t.Errorf("repaired %+v", done)
 	}
 	h, err := recovery.ReadHistory(r.files(0)[0])
@@ -108,10 +108,10 @@ func TestRepair_ReplacesALogAtAFalseIndex(t *testing.T) {
 		t.Errorf("repaired %+v", done)
 	}
 
-	if _, err := Refetch(r.dirs[1], []byte("p")); !errors.Is(err, ErrLogWhole) {
+	if _, err := recovery.Refetch(r.dirs[1], []byte("p"), false); !errors.Is(err, recovery.ErrLogWhole) {
 		t.Errorf("refetch of a whole log: %v", err)
 	}
-	_, err = ForceRefetch(r.dirs[1], []byte("p"))
+	_, err = recovery.Refetch(r.dirs[1], []byte("p"), true)
 	noError(t, err, r.start(1))
 	for _, file := range r.files(0, 1) {
 		if h, err := recovery.ReadHistory(file); err != nil || h.Snapshot != nil || h.Promise.Head != r.State.Head || h.Promise.Index != 0 {
@@ -134,7 +134,7 @@ func TestRepair_ReplacesAMissingLog(t *testing.T) {
 // A node that waits for its log gives no vote, so a new cluster of such nodes would never elect a leader.
 func TestRepair_LeavesANodeThatNeverRanAlone(t *testing.T) {
 	r := newRuin(t)
-	if done, err := Repair(r.dirs[0], []byte("p")); done != (Repairs{}) || err != nil {
+	if done, err := Repair(r.dirs[0], []byte("p")); done != (recovery.Repairs{}) || err != nil {
 		t.Errorf("repaired %+v, %v", done, err)
 	}
 }

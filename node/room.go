@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
 // room knows whether the disk takes more. It looks once a second; what is asked
 // of it between costs nothing.
 type room struct {
-	limits  atomic.Pointer[DiskLimits]
+	limits  atomic.Pointer[config.DiskLimits]
 	free    func() (uint64, error) // bytes of the data directory that this process may still write
 	syncP99 func() time.Duration   // of the raft log
 	log     *slog.Logger
@@ -28,7 +28,7 @@ type room struct {
 }
 
 // openRoom looks once, so that the limits hold from the first command on.
-func openRoom(limits DiskLimits, free func() (uint64, error), syncP99 func() time.Duration, log *slog.Logger) (*room, error) {
+func openRoom(limits config.DiskLimits, free func() (uint64, error), syncP99 func() time.Duration, log *slog.Logger) (*room, error) {
 	r := &room{free: free, syncP99: syncP99, log: log}
 	r.limit(limits)
 	if err := r.look(); err != nil {
@@ -37,7 +37,7 @@ func openRoom(limits DiskLimits, free func() (uint64, error), syncP99 func() tim
 	return r, nil
 }
 
-func (r *room) limit(l DiskLimits) { l = config.DiskDefaults(l); r.limits.Store(&l) }
+func (r *room) limit(l config.DiskLimits) { l = config.DiskDefaults(l); r.limits.Store(&l) }
 
 func (r *room) look() error {
 	r.slow.Store(int64(r.syncP99()))

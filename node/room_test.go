@@ -23,8 +23,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir/datadirtest"
 )
 
 // fakeDisk is what a room looks at in tests.
@@ -34,7 +34,7 @@ type fakeDisk struct {
 	failing error
 }
 
-func (f *fakeDisk) room(t testing.TB, limits DiskLimits) *room {
+func (f *fakeDisk) room(t testing.TB, limits config.DiskLimits) *room {
 	t.Helper()
 	r, err := openRoom(limits, func() (uint64, error) { return f.mib * config.MiB, f.failing }, func() time.Duration { return f.sync }, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -50,7 +50,7 @@ func (f *fakeDisk) room(t testing.TB, limits DiskLimits) *room {
 // that counts as nothing free ("blind: overloaded"), a watch that does not look.
 func TestRoomFloors(t *testing.T) {
 	f := &fakeDisk{mib: 2048, sync: 200 * time.Millisecond}
-	r := f.room(t, DiskLimits{})
+	r := f.room(t, config.DiskLimits{})
 	limit := func(err error) consensus.Limit {
 		if o, ok := errors.AsType[*consensus.Overload](err); ok {
 			return o.Limit
@@ -87,13 +87,13 @@ func TestRoomFloors(t *testing.T) {
 	if r.look() == nil || r.admits(true) != nil || len(r.notReady()) != 1 {
 		t.Errorf("blind: %v, %q", r.admits(true), r.notReady())
 	}
-	if _, err := openRoom(DiskLimits{}, func() (uint64, error) { return 0, f.failing }, func() time.Duration { return 0 }, r.log); !errors.Is(err, f.failing) {
+	if _, err := openRoom(config.DiskLimits{}, func() (uint64, error) { return 0, f.failing }, func() time.Duration { return 0 }, r.log); !errors.Is(err, f.failing) {
 		t.Errorf("opened blind: %v", err)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Uint64
 		free.Store(4096 * config.MiB)
-		r, err := openRoom(DiskLimits{}, func() (uint64, error) { return free.Load(), nil }, func() time.Duration { return 0 }, r.log)
+		r, err := openRoom(config.DiskLimits{}, func() (uint64, error) { return free.Load(), nil }, func() time.Duration { return 0 }, r.log)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,7 +154,7 @@ func TestOpenedOnAShortDisk(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	dir := datadirtest.Dir(t, keys[0], testPassphrase)
 	c := testConfig(dir)
-	c.Disk = DiskLimits{LowMiB: config.MiB, FullMiB: config.MiB} // a TiB
+	c.Disk = config.DiskLimits{LowMiB: config.MiB, FullMiB: config.MiB} // a TiB
 	if free, err := FreeDisk(dir); err != nil || free >= config.MiB*config.MiB {
 		t.Skipf("%d bytes are free, %v", free, err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -49,7 +50,7 @@ func TestOperatorsDecideOnRules(t *testing.T) {
 	open := func(i int, keys workertest.Notes) *rulesPoll {
 		t.Helper()
 		self := idOf(c.keys[i])
-		p, err := newRulesPoll(&member{self: self, app: a, log: quietLog, cfg: Config{Name: c.s.Epoch().Members[c.s.Epoch().Seat(self)].Name}},
+		p, err := newRulesPoll(&member{self: self, app: a, log: quietLog, cfg: config.Config{Name: c.s.Epoch().Members[c.s.Epoch().Seat(self)].Name}},
 			c.keys[i], keys, speaker{h, self}, programs{self, h}, nil)
 		if err != nil {
 			t.Fatal(err)

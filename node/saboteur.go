@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/malice"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -17,7 +18,7 @@ import (
 // Traitor. Its node neither broadcasts transactions nor stores signatures on disk. Otherwise it would complete the
 // payouts that it is meant to disrupt, at the latest after a restart.
 type Saboteur interface {
-	Traitor
+	config.Traitor
 
 	// Infiltrate is called once, before consensus starts with cfg, which it may change.
 	Infiltrate(in Insider, cfg *consensus.Config)
@@ -48,7 +49,7 @@ func infiltrated(n *Node, cfg consensus.Config) consensus.Config {
 }
 
 // sessionTransport returns the transport of signing sessions, in which a Saboteur may drop frames.
-func sessionTransport(liar Traitor, peers *p2p.Host) tss.Transport {
+func sessionTransport(liar config.Traitor, peers *p2p.Host) tss.Transport {
 	if s, ok := liar.(Saboteur); ok {
 		return withholding{signing.Transport{Host: peers}, s}
 	}
@@ -68,7 +69,7 @@ func (w withholding) Send(ctx context.Context, to tss.PartyID, frame []byte) err
 }
 
 // signatureStore returns the store of finished signatures, which discards them for a Saboteur.
-func signatureStore(liar Traitor, keys signing.Store) signing.Store {
+func signatureStore(liar config.Traitor, keys signing.Store) signing.Store {
 	if _, ok := liar.(Saboteur); ok {
 		return discarding{keys}
 	}
@@ -80,7 +81,7 @@ type discarding struct{ signing.Store }
 func (discarding) PutAll(map[string][]byte) error { return nil }
 
 // signaturePeers returns the sender of finished signatures, which a Saboteur may corrupt.
-func signaturePeers(liar Traitor, peers worker.Asker) worker.Asker {
+func signaturePeers(liar config.Traitor, peers worker.Asker) worker.Asker {
 	if s, ok := liar.(Saboteur); ok {
 		return spoiling{peers, s}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -34,7 +35,7 @@ func TestOnlyASaboteurSpoilsTheSignaturesThatItSends(t *testing.T) {
 		worker.RequestSignature:  {made, spoilt},
 		worker.RequestSignatures: {[]signing.Signature{made, made}, []signing.Signature{spoilt, spoilt}},
 	} {
-		for liar, want := range map[Traitor]any{nil: x.made, struct{ Traitor }{}: x.made, flipsRecoveryID{}: x.spoilt} {
+		for liar, want := range map[config.Traitor]any{nil: x.made, struct{ config.Traitor }{}: x.made, flipsRecoveryID{}: x.spoilt} {
 			sent, err := signaturePeers(liar, echoPeer{}).Request(t.Context(), p2p.ID{}, kind, ledger.Marshal(x.made))
 			if err != nil || !bytes.Equal(sent, ledger.Marshal(want)) {
 				t.Errorf("kind %d from %T: %x, %v", kind, liar, sent, err)

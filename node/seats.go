@@ -11,7 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -99,7 +99,7 @@ func planPeers(v *ledger.State, listed map[string]string, today []ledger.Member,
 
 // configuredPeers is planPeers with what a node.toml says: while the ledger is behind its operator's checkpoint,
 // who is listed holds a seat today.
-func configuredPeers(c Config, v *ledger.State, today []ledger.Member, servers []consensus.Server) []p2p.Peer {
+func configuredPeers(c config.Config, v *ledger.State, today []ledger.Member, servers []consensus.Server) []p2p.Peer {
 	if slices.ContainsFunc(c.Checkpoints, func(p consensus.Checkpoint) bool { return p.Height > v.Height }) {
 		for text := range c.Peers {
 			if id, ok := config.ParseMemberID(text); ok {

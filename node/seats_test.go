@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -93,7 +94,7 @@ func TestListedPeersAreHeardOnTheWay(t *testing.T) {
 		"gone":           {ledger.State{Epochs: []ledger.Epoch{without, with, without}}, none, p2p.Member},
 	} {
 		for behind, want := range map[bool]p2p.Role{false: x.caught, true: x.behind} {
-			cfg := Config{Peers: listed}
+			cfg := config.Config{Peers: listed}
 			if behind {
 				cfg.Checkpoints = []consensus.Checkpoint{{Height: 1}}
 			}

@@ -3,23 +3,21 @@ package node
 import (
 	"time"
 
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/failedsets"
 	"github.com/coffer-network/coffer/node/internal/signing"
 )
 
-// Fence compares a chain with the ledger before a payout is signed. Its zero value is ready to use.
+// Fence compares a chain with the ledger before a payout is signed. It is exported for the simulator, so that the rest
+// of the code that releases money can stay internal.
 type Fence = signing.Fence
 
 // ErrFence means that the chain has spent a coin or nonce that the ledger considers unspent.
 var ErrFence = signing.ErrFence
 
-// FailedSet is a set of signers whose ECDSA sessions have failed in a late round.
-type FailedSet = failedsets.Set
-
 // SigningFailures lists the failed sets of the node in dir, which may be running. With reset, it also resets their
 // counts and returns where the old record was moved.
-func SigningFailures(dir string, reset bool) (sets []FailedSet, aside string, err error) {
+func SigningFailures(dir string, reset bool) (sets []failedsets.Set, aside string, err error) {
 	if _, err := datadir.ReadIdentity(dir); err != nil {
 		return nil, "", err
 	}

@@ -11,14 +11,14 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/recovery"
 )
 
 // SignStrike signs with the identity key of the node in dir that its operator wants a
 // command struck out, and returns the line for node.toml's signatures. The node must not run.
 func SignStrike(dir string, passphrase []byte, command string) (string, error) {
-	g, err := LoadGenesis(dir)
+	g, err := datadir.LoadGenesis(dir)
 	if err != nil {
 		return "", err
 	}

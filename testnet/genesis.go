@@ -7,7 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/internal/demo"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
@@ -106,22 +106,22 @@ func pool(asset string, base, opt, s1, s2, rf, ltv, lt uint64) ledger.PoolParam 
 }
 
 // nodeConfig is what differs from node to node.
-func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pricesURL string) node.Config {
-	c := node.Config{
+func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pricesURL string) config.Config {
+	c := config.Config{
 		Dir: dir, Listen: peerAddr(host.LoopbackIP, peer), API: Loopback(api), Operator: Loopback(operator),
-		Chains: []node.ChainConfig{
+		Chains: []config.ChainConfig{
 			{Name: ledger.Bitcoin, URL: btc.URL, User: btc.User, Password: btc.Password},
 			{Name: ledger.Ethereum, URL: ethURL},
 		},
 		// A call with X-Forwarded-For has the limits of that address, as coffer bench limits needs.
 		Proxies:  []string{host.LoopbackIP},
-		FeeEvery: node.Duration(feeEvery),
+		FeeEvery: config.Duration(feeEvery),
 		// All nodes share the cores of one machine, where a needless election costs more than a slower failover.
 		RaftMillis: 1500,
 		// Nodes, chains and whoever tries them share one disk, which may be small, and on
 		// a small file system of its own in chaos: it is to be filled to the end, and what
 		// is slow is not refused.
-		Disk: node.DiskLimits{LowMiB: 2, FullMiB: 1, SyncP99: node.Duration(5 * time.Second)},
+		Disk: config.DiskLimits{LowMiB: 2, FullMiB: 1, SyncP99: config.Duration(5 * time.Second)},
 	}
 	c.Prices = venueURLs(pricesURL)
 	return c

@@ -18,7 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
@@ -150,8 +150,8 @@ func (l *Litecoin) approachMWEB(ctx context.Context, height int64) error {
 func (l *Litecoin) RPC() BitcoinRPC { return l.rpc }
 
 // Endpoint returns the entry for this node in a member's configuration.
-func (l *Litecoin) Endpoint() node.ChainConfig {
-	return node.ChainConfig{Name: ledger.Litecoin, URL: l.rpc.URL, User: l.rpc.User, Password: l.rpc.Password}
+func (l *Litecoin) Endpoint() config.ChainConfig {
+	return config.ChainConfig{Name: ledger.Litecoin, URL: l.rpc.URL, User: l.rpc.User, Password: l.rpc.Password}
 }
 
 // Mine makes n blocks at once and returns the new height.

@@ -24,6 +24,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/web"
 	"github.com/ethereum/go-ethereum/common"
@@ -202,7 +204,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 			return nil, err
 		}
 	}
-	if n.Genesis, err = node.LoadGenesis(n.nodeDir(0)); err != nil {
+	if n.Genesis, err = datadir.LoadGenesis(n.nodeDir(0)); err != nil {
 		return nil, err
 	}
 	if n.Backups {
@@ -392,16 +394,16 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 		c.Listen = peerAddr(n.Place.host(i), s.Peers[i])
 		c.APIs = s.API
 		if n.ICP != nil {
-			c.Chains = append(c.Chains, node.ChainConfig{Name: ledger.ICP, URL: n.ICP.URL})
+			c.Chains = append(c.Chains, config.ChainConfig{Name: ledger.ICP, URL: n.ICP.URL})
 		}
 		if n.Solana != nil {
-			c.Chains = append(c.Chains, node.ChainConfig{Name: ledger.Solana, URL: n.Solana.URL})
+			c.Chains = append(c.Chains, config.ChainConfig{Name: ledger.Solana, URL: n.Solana.URL})
 		}
 		if n.Litecoin != nil {
 			c.Chains = append(c.Chains, n.Litecoin.Endpoint())
 		}
 		for _, r := range n.Rollups {
-			c.Chains = append(c.Chains, node.ChainConfig{Name: r.Name, URL: r.URL()})
+			c.Chains = append(c.Chains, config.ChainConfig{Name: r.Name, URL: r.URL()})
 		}
 		if n.RaftMillis != 0 {
 			c.RaftMillis = n.RaftMillis

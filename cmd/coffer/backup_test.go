@@ -16,6 +16,8 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -110,10 +112,10 @@ func TestBackupCommands(t *testing.T) {
 	if err != nil || !strings.Contains(out, "learner") || !strings.Contains(out, "coffer node recover") || strings.Contains(out, "start the node, then") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if cfg, err := node.LoadConfig(to); err != nil || cfg.Listen != "/ip4/127.0.0.2/tcp/7101" {
+	if cfg, err := config.Load(to); err != nil || cfg.Listen != "/ip4/127.0.0.2/tcp/7101" {
 		t.Errorf("listen is %q: %v", cfg.Listen, err)
 	}
-	if h, err := node.LoadGenesis(to); err != nil || h.Hash() != g.Hash() {
+	if h, err := datadir.LoadGenesis(to); err != nil || h.Hash() != g.Hash() {
 		t.Errorf("genesis: %v", err)
 	}
 }

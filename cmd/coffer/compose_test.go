@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/loopback"
 	"go.yaml.in/yaml/v3"
 )
@@ -153,7 +154,7 @@ func TestComposeSetUp(t *testing.T) {
 		} `yaml:"scrape_configs"`
 	}
 	readOperatorYAML(t, "prometheus.yml", &prometheus)
-	cfg, err := node.LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
@@ -113,7 +114,7 @@ func TestDoctor(t *testing.T) {
 		var report struct {
 			OK      bool
 			Failed  int
-			Results []node.Diagnosis
+			Results []config.Diagnosis
 		}
 		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 7 || cli.ExitCode(t.Context(), err) != cli.ExitFailed || err == nil {
 			t.Fatalf("%v\n%s", err, out)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 // Each mistake is one that releases accepted. It must be rejected for a new cluster, while a cluster
@@ -65,7 +65,7 @@ func TestPermanentMistakes(t *testing.T) {
 			if _, err := genesisCmd(t, "--from", file, "--dir", dir, "--cluster", "another/0123"); err == nil {
 				t.Fatal("the identifier of another cluster was accepted")
 			}
-			if _, err := node.LoadGenesis(dir); err == nil {
+			if _, err := datadir.LoadGenesis(dir); err == nil {
 				t.Fatal("the rejected genesis was written")
 			}
 			existing, err := operation.ReadGenesis(file)
@@ -77,7 +77,7 @@ func TestPermanentMistakes(t *testing.T) {
 					t.Fatalf("an existing cluster with %v: %v", flags, err)
 				}
 			}
-			if loaded, err := node.LoadGenesis(dir); err != nil || loaded.Hash() != existing.Hash() {
+			if loaded, err := datadir.LoadGenesis(dir); err != nil || loaded.Hash() != existing.Hash() {
 				t.Errorf("an existing cluster's genesis changed or does not load: %v", err)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 func testGenesis() ledger.Genesis {
@@ -60,7 +61,7 @@ func TestGenesisText(t *testing.T) {
 	if err != nil || !strings.Contains(said, g.ClusterName()) {
 		t.Fatalf("make: %v\n%s", err, said)
 	}
-	made, err := node.LoadGenesis(again)
+	made, err := datadir.LoadGenesis(again)
 	if err != nil || made.Hash() != g.Hash() {
 		t.Errorf("another genesis: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 )
 
 var leftOpen = regexp.MustCompile(`'<[^>]*>'`)
@@ -96,12 +96,12 @@ func TestGenesisModels(t *testing.T) {
 func checkNewSettingsSuffice(t *testing.T, g ledger.Genesis) {
 	t.Helper()
 	dir := t.TempDir()
-	if _, err := node.InitSettings(dir); err != nil {
+	if _, err := config.Init(dir); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "node.toml")
 	writeFile(t, file, regexp.MustCompile(`# (\[\[chain\]\]\n)# (.*\n)# `).ReplaceAllString(readFile(t, file), "$1$2"))
-	cfg, err := node.LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err == nil {
 		err = cfg.Validate(g)
 	}

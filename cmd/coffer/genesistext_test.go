@@ -6,7 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 // lendingGenesis has sorted assets and pools.
@@ -34,7 +34,7 @@ func made(t *testing.T, text string) (ledger.Genesis, error) {
 	if _, err := genesisCmd(t, "--from", file, "--dir", dir); err != nil {
 		return ledger.Genesis{}, err
 	}
-	return node.LoadGenesis(dir)
+	return datadir.LoadGenesis(dir)
 }
 
 func genesisText(t *testing.T, g ledger.Genesis) string {

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 )
 
 // joinCommand returns coffer node join for dir, against a server that serves only a genesis.
@@ -43,7 +43,7 @@ func TestJoinKeepsOwnSettings(t *testing.T) {
 	dir := newNodeDir(t)
 	writeFile(t, filepath.Join(dir, "node.toml"), "venues = []\nlisten = '/ip4/127.0.0.2/tcp/7101'\napi = '127.0.0.1:8001'\noperator = '127.0.0.1:8201'\ncheckpoints = ['7:"+strings.Repeat("ab", 32)+"']\n")
 	must(joinCommand(t, dir)("--addr", "203.0.113.1:17101"))
-	c := must(node.LoadConfig(dir))
+	c := must(config.Load(dir))
 	if c.Listen != "/ip4/127.0.0.2/tcp/7101" || c.API != "127.0.0.1:8001" || c.Operator == "" || len(c.Checkpoints) != 1 {
 		t.Errorf("listen %q, api %q, operator %q, %d checkpoints", c.Listen, c.API, c.Operator, len(c.Checkpoints))
 	}
@@ -64,7 +64,7 @@ func TestJoinFlagsOverrideOwnSettings(t *testing.T) {
 	dir, head := newNodeDir(t), strings.Repeat("ab", 32)
 	writeFile(t, filepath.Join(dir, "node.toml"), "api = '127.0.0.1:8001'\ncheckpoints = [\n'7:"+head+"', # old\n]\n")
 	must(joinCommand(t, dir)("--addr", "127.0.0.1:27105", "--api", "127.0.0.1:7001", "--checkpoint", "8:"+head))
-	c := must(node.LoadConfig(dir))
+	c := must(config.Load(dir))
 	if c.Name != "node-5" || c.Listen != "/ip4/127.0.0.1/tcp/27105" || c.API != "127.0.0.1:7001" || len(c.Peers) != 1 || c.Checkpoints[0].Height != 8 {
 		t.Errorf("settings: %+v", c)
 	}

@@ -22,10 +22,10 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 )
@@ -115,9 +115,9 @@ func TestScripts(t *testing.T) {
 			},
 			"held-drill": func(ts *testscript.TestScript, _ bool, a []string) {
 				held := ts.Value("cluster").(*apitest.Cluster).Drill(a[0])
-				res := node.DrillResult{Name: held.Name}
+				res := keybackup.DrillResult{Name: held.Name}
 				for id, sig := range held.Signatures {
-					res.Keys = append(res.Keys, node.DrilledAt{Key: id, Signature: sig})
+					res.Keys = append(res.Keys, keybackup.DrilledAt{Key: id, Signature: sig})
 				}
 				b, err := json.Marshal(map[string]any{"ok": true, "drill": res})
 				ts.Check(err)

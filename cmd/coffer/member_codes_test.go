@@ -13,6 +13,8 @@ import (
 	"github.com/btcsuite/btcd/chaincfg"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 // newNodeDir quickly creates a node that has default settings and no member code.
@@ -22,7 +24,7 @@ func newNodeDir(t *testing.T) string {
 	if _, err := node.InitDrawn(dir, []byte("passphrase")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := node.InitSettings(dir); err != nil {
+	if _, err := config.Init(dir); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -66,7 +68,7 @@ func TestAddressAndListenAreCorrectedSeparately(t *testing.T) {
 		{"--listen=127.0.0.1:9", "", "/ip4/127.0.0.1/tcp/9", false},
 	} {
 		out := must(combined(t.Context(), "node", "code", "--dir", dir, step.flag))
-		stored, listen := memberCodeOf(t, dir, "--json"), must(node.LoadConfig(dir)).Listen
+		stored, listen := memberCodeOf(t, dir, "--json"), must(config.Load(dir)).Listen
 		if !strings.Contains(stored, `"addr":"`+step.addr+`"`) || listen != step.listen || strings.Contains(out, "Warning") != step.warns {
 			t.Errorf("%s: listens on %s, stored %s, printed %s", step.flag, listen, stored, out)
 		}
@@ -80,7 +82,7 @@ func TestCodeOfAnExistingMember(t *testing.T) {
 	if _, err := nodeCmd(t, "code", "--dir", dir); err == nil || !strings.Contains(err.Error(), "--operator") {
 		t.Errorf("a node that is not in the genesis: %v", err)
 	}
-	g.Epoch.Members[0].ID, g.Epoch.Members[0].Operator = must(node.ReadIdentity(dir)), "Alice"
+	g.Epoch.Members[0].ID, g.Epoch.Members[0].Operator = must(datadir.ReadIdentity(dir)), "Alice"
 	saveGenesis(t, dir, g)
 	if out := memberCodeOf(t, dir, "--json"); !strings.Contains(out, "Alice") {
 		t.Errorf("want the operator from the genesis: %s", out)
@@ -206,7 +208,7 @@ func TestMemberWithoutAddressIsNotWarned(t *testing.T) {
 	writeFile(t, filepath.Join(dirs[0], "node.toml"), settings)
 	writeFile(t, filepath.Join(dir, "node.toml"), settings)
 	g := must(made(t, genesisOutput(t, append([]string{"--networks", "sepolia", "--dir", dirs[0], memberCodeOf(t, dir, "--operator", "Eve")}, codes...)...)))
-	for _, note := range must(must(node.LoadConfig(dir)).Check(g)) { // Check causes no traffic.
+	for _, note := range must(must(config.Load(dir)).Check(g)) { // Check causes no traffic.
 		if strings.Contains(note, "forwarded") {
 			t.Error(note)
 		}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/mishap"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -47,11 +47,11 @@ func (r *chaosRun) honestCommand(i int) []string {
 func (r *chaosRun) prepareTrouble(ctx context.Context) error {
 	r.troubled = true
 	for i, np := range r.net.Nodes {
-		cfg, err := node.LoadConfig(r.nodeDir(i))
+		cfg, err := config.Load(r.nodeDir(i))
 		if err != nil {
 			return err
 		}
-		cfg.Disk.SyncP99 = node.Duration(syncLimit)
+		cfg.Disk.SyncP99 = config.Duration(syncLimit)
 		if err := errors.Join(np.Proc().Stop(ctx), cfg.Save()); err != nil {
 			return err
 		}

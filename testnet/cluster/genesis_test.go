@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 )
 
 // smallGenesis is a genesis of four members, of whom the node in dir is one.
@@ -38,7 +39,7 @@ func writeNode(t *testing.T, dir string, g ledger.Genesis) {
 	if err := node.SaveGenesis(dir, g); err != nil {
 		t.Fatal(err)
 	}
-	c := node.Config{
+	c := config.Config{
 		Dir: dir, Listen: "/ip4/127.0.0.1/tcp/0", API: "127.0.0.1:0",
 		Prices: []string{"http://127.0.0.1:1/a", "http://127.0.0.1:1/b", "http://127.0.0.1:1/c"},
 	}

@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -50,7 +50,7 @@ func journalOutages(t *testing.T, _ func()) {
 		configure(i, journal)
 		n.until("a backup that names the journal", func() bool {
 			for _, backup = range orFail(filepath.Glob(filepath.Join(folders[i], "*.backup")))(t) {
-				if orFail(node.ReadBackupHeader(backup))(t).Journal != "" {
+				if orFail(keybackup.ReadBackupHeader(backup))(t).Journal != "" {
 					return true
 				}
 			}

@@ -17,8 +17,8 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -51,8 +51,8 @@ func litecoinLoan(t *testing.T, _ func()) {
 	stop := sync.OnceFunc(func() { interrupt(t, first, dir) })
 	defer stop()
 	n := &litecoinNet{rollupNet: newRollupNet(t, ctx, dir)}
-	endpoints := orFail(node.LoadConfig(filepath.Join(dir, "node-1")))(t).Chains
-	e := endpoints[slices.IndexFunc(endpoints, func(c node.ChainConfig) bool { return c.Name == ledger.Litecoin })]
+	endpoints := orFail(config.Load(filepath.Join(dir, "node-1")))(t).Chains
+	e := endpoints[slices.IndexFunc(endpoints, func(c config.ChainConfig) bool { return c.Name == ledger.Litecoin })]
 	n.rpc = testnet.BitcoinRPC{URL: e.URL, User: e.User, Password: e.Password}
 	n.fund = func(to string, coins uint64) {
 		n.run(nil, "testnet", "faucet", "LTC", to, fmt.Sprint(coins), "--dir", dir)
@@ -102,7 +102,7 @@ func litecoinByVote(t *testing.T, _ func()) {
 
 	for i := range 4 {
 		home := filepath.Join(dir, testnet.NodeName(i))
-		config := orFail(node.LoadConfig(home))(t)
+		config := orFail(config.Load(home))(t)
 		config.Chains = append(config.Chains, ltc.Endpoint())
 		if err := config.Save(); err != nil {
 			t.Fatal(err)

@@ -10,8 +10,8 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 )
 
 // rotationDuringRecovery rotates the keys while a disaster recovery is halted. The retired vaults must
@@ -61,11 +61,11 @@ func (c *change) ethereumNonces() map[string]uint64 {
 
 func (c *change) ethereumNonce(at string) uint64 {
 	c.t.Helper()
-	cfg, err := node.LoadConfig(c.home(1))
+	cfg, err := config.Load(c.home(1))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	chain := cfg.Chains[slices.IndexFunc(cfg.Chains, func(x node.ChainConfig) bool { return x.Name == ledger.Ethereum })]
+	chain := cfg.Chains[slices.IndexFunc(cfg.Chains, func(x config.ChainConfig) bool { return x.Name == ledger.Ethereum })]
 	eth, err := ethclient.DialContext(c.ctx, chain.URL)
 	if err != nil {
 		c.t.Fatal(err)

@@ -18,8 +18,8 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -130,7 +130,7 @@ func (c *change) balanced(api int) {
 // left reads from the chains what left the vaults and the given deposit addresses, and went to others.
 func (c *change) left(api int, deposits ...string) payments {
 	c.t.Helper()
-	own, err := node.LoadConfig(c.home(1))
+	own, err := config.Load(c.home(1))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func (c *change) left(api int, deposits ...string) payments {
 				ours = append(ours, common.HexToAddress(v.Address).Hex())
 			}
 		}
-		at := own.Chains[slices.IndexFunc(own.Chains, func(x node.ChainConfig) bool { return x.Name == chain.Name })]
+		at := own.Chains[slices.IndexFunc(own.Chains, func(x config.ChainConfig) bool { return x.Name == chain.Name })]
 		switch chain.Name {
 		case ledger.Bitcoin:
 			err = c.leftBitcoin(testnet.BitcoinRPC{URL: at.URL, User: at.User, Password: at.Password}, ours, out)

@@ -25,8 +25,8 @@ import (
 	"github.com/btcsuite/btcd/chaincfg"
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -232,7 +232,7 @@ type keeper struct {
 // between configures the stopped node in dir to reach its Bitcoin node through the keeper.
 func (k *keeper) between(dir string) {
 	k.t.Helper()
-	cfg, err := node.LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		k.t.Fatal(err)
 	}

@@ -16,8 +16,9 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/guardian"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/rollup"
@@ -182,7 +183,7 @@ func (n *rollupNet) list(trusting common.Address) {
 	l.Chain.OutageSeconds = 45
 	flawed := l.Assets[1]
 	flawed.ID, flawed.Symbol, flawed.PricedAs, flawed.Token = "trust.base", "TRUST", "USDC", trusting.Hex()
-	g := orFail(node.LoadGenesis(filepath.Join(n.dir, "node-1")))(n.t)
+	g := orFail(datadir.LoadGenesis(filepath.Join(n.dir, "node-1")))(n.t)
 	for i, a := range append(l.Assets, flawed) {
 		like := []string{"eth", "usdt.eth", "usdt.eth"}[i]
 		pool := g.Pools[slices.IndexFunc(g.Pools, func(p ledger.PoolParam) bool { return p.Asset == like })]
@@ -335,12 +336,12 @@ func (n *rollupNet) assertNothingHalted() {
 // assertGuardianAgrees has a guardian check the ledger against base, up to a log index.
 func (n *rollupNet) assertGuardianAgrees(index uint64) {
 	home := filepath.Join(n.dir, "node-1")
-	btc, cookie := orFail(node.LoadConfig(home))(n.t).Chains[0], filepath.Join(n.t.TempDir(), "cookie")
+	btc, cookie := orFail(config.Load(home))(n.t).Chains[0], filepath.Join(n.t.TempDir(), "cookie")
 	writeFile(n.t, cookie, btc.User+":"+btc.Password)
 	dir := filepath.Join(n.t.TempDir(), "guardian")
 	orFail(guardian.MakeKey(dir))(n.t)
 	g := orFail(guardian.Create(dir, guardian.Settings{
-		Genesis: orFail(node.LoadGenesis(home))(n.t).Hash(), Nodes: apisOf(n.t, n.dir), Bitcoin: btc.URL, Cookie: cookie,
+		Genesis: orFail(datadir.LoadGenesis(home))(n.t).Hash(), Nodes: apisOf(n.t, n.dir), Bitcoin: btc.URL, Cookie: cookie,
 		Networks: map[string]string{"base": n.base.URL()}, Patience: guardian.Duration(patience),
 	}))(n.t)
 	var last string

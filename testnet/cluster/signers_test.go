@@ -20,6 +20,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/policy"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -98,9 +100,9 @@ func (n *signerNet) must(errs ...error) {
 }
 
 // configure changes a running node's settings.
-func (n *signerNet) configure(i int, change func(*node.Config)) {
+func (n *signerNet) configure(i int, change func(*config.Config)) {
 	n.t.Helper()
-	c := orFail(node.LoadConfig(n.home(i + 1)))(n.t)
+	c := orFail(config.Load(n.home(i + 1)))(n.t)
 	change(&c)
 	n.must(c.Save())
 	n.cli(i, "node", "reload", "--dir", c.Dir)
@@ -153,8 +155,8 @@ func (n *signerNet) withoutJournals() {
 func (n *signerNet) withoutChain() {
 	var down atomic.Bool
 	for i := range 2 {
-		n.configure(i, func(c *node.Config) {
-			at := slices.IndexFunc(c.Chains, func(x node.ChainConfig) bool { return x.Name == ledger.Ethereum })
+		n.configure(i, func(c *config.Config) {
+			at := slices.IndexFunc(c.Chains, func(x config.ChainConfig) bool { return x.Name == ledger.Ethereum })
 			forward := httputil.NewSingleHostReverseProxy(orFail(url.Parse(c.Chains[at].URL))(n.t))
 			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if down.Load() {
@@ -198,12 +200,12 @@ func (n *signerNet) withoutScreening() {
 		_, _ = fmt.Fprint(w, `{"allow":true}`)
 	}))
 	defer service.Close()
-	n.configure(1, func(c *node.Config) { c.Screen = service.URL })
+	n.configure(1, func(c *config.Config) { c.Screen = service.URL })
 	n.pays(3)
 	n.allReport(0, "node-2 screening")
 	repaired.Store(true)
 	n.allReport(1)
-	n.configure(1, func(c *node.Config) { c.Screen = "" })
+	n.configure(1, func(c *config.Config) { c.Screen = "" })
 }
 
 // withLimits has two members refuse a payout on Bitcoin, which delays no other, and one on Ethereum, which does.
@@ -220,13 +222,13 @@ func (n *signerNet) withLimits() {
 		spare    int
 	}{{"btc", someBitcoinAddress(n.t), 1}, {"eth", newPayee().Hex(), -1}} {
 		for _, i := range []int{1, 2} {
-			n.configure(i, func(cfg *node.Config) { cfg.Limits = []node.Limit{{Asset: c.pool, Single: "1000"}} })
+			n.configure(i, func(cfg *config.Config) { cfg.Limits = []policy.Limit{{Asset: c.pool, Single: "1000"}} })
 		}
 		payout := n.askPayout(c.pool, c.to)
 		n.allReport(c.spare, "node-2 limit "+c.pool, "node-3 limit "+c.pool)
 		n.prints(fmt.Sprint("outflow --why ", payout), "refuses to sign (node-3): local limit")
 		// The other limit stays. It is no obstacle once three members have signed.
-		n.resumes(payout, func() { n.configure(1, func(cfg *node.Config) { cfg.Limits = nil }) })
+		n.resumes(payout, func() { n.configure(1, func(cfg *config.Config) { cfg.Limits = nil }) })
 	}
 }
 
@@ -244,7 +246,7 @@ func (n *signerNet) afterFlawedRecovery() {
 			n.t.Fatalf("want %q before and after the recovery of %s:\n%s%s", want, name, before, after)
 		}
 	}
-	if limits := orFail(node.LoadConfig(n.home(3)))(n.t).Limits; len(limits) != 1 {
+	if limits := orFail(config.Load(n.home(3)))(n.t).Limits; len(limits) != 1 {
 		n.t.Fatalf("the restored node has the limits %v, want the one that its operator added", limits)
 	}
 	n.allReport(-1, "node-1 backup", "node-3 shares", "node-4 journal", "node-4 shares")
@@ -252,7 +254,7 @@ func (n *signerNet) afterFlawedRecovery() {
 	n.prints("status", "node-1 (it cannot write a backup)", "node-4 (its journal is failing")
 
 	n.must(os.Mkdir(folder, 0o700)) // These are the remedies that the command printed.
-	n.configure(3, func(c *node.Config) { c.BackupTo.Journal = n.t.TempDir() })
+	n.configure(3, func(c *config.Config) { c.BackupTo.Journal = n.t.TempDir() })
 	n.until("new key shares", func() bool { return n.status(1).MaySpare == 1 })
 	n.allReport(1)
 	n.pays(3)

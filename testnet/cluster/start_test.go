@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -267,7 +267,7 @@ func (m *manual) configures(machine int, endpoints ...string) {
 	})...)
 	m.env[machine] = strings.ReplaceAll(m.line("export COFFER_API"), "127.0.0.1:7001", api)
 	m.add("http://" + api)
-	id, err := node.ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	passphrase := strings.TrimSpace(readFile(m.t, m.at(machine, "pass")))
 	if err := errors.Join(err, givePrimes(dir, []byte(passphrase), id, machine+1), os.Symlink(dir, m.home(machine+1))); err != nil {
 		m.t.Fatal(err)

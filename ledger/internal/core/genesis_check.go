@@ -105,7 +105,7 @@ func (g Genesis) Validate() error {
 		return errors.New("custodians need protocol version 6")
 	}
 	return cmp.Or(g.Params.Validate(), CheckCustodianPools(&g.Params, func(id string) (AssetParam, bool) {
-		a, _ := g.Asset(id)
+		a, _ := g.Listing().Asset(id)
 		return a, slices.ContainsFunc(g.Pools, func(p PoolParam) bool { return p.Asset == id })
 	}))
 }

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 func TestChangingTheSettingClosesTheJournal(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/archive"
-	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 	"github.com/coffer-network/coffer/node/internal/objectstore"
 	"github.com/coffer-network/coffer/tss/keystore"

@@ -16,10 +16,10 @@ import (
 
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/internal/atomicfile"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 

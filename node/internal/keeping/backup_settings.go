@@ -4,8 +4,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/tomlfile"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/tomlfile"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/node/internal/config"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/keybackup"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/keybackup"
 )
 
 // setLimit has the node accept a node.toml with a local limit.

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/datadir"
 )
 
 // planInForce returns the record of the epoch that is active in v, and false if there are no keys yet.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 

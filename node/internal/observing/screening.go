@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/policy"
 )
 
 const screenEvery = 5 * time.Second

@@ -8,7 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/policy"
 )
 
 // Approver holds this member's own checks on what the cluster has decided. It checks the time of each plan against

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/policy"
 )
 
 // In addition to the ledger's rules, a member checks three things before it signs (spec: committee §5): the outflow

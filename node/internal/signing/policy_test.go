@@ -12,9 +12,9 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/policy"
 )
 
 // An operator's limits are stricter than the ledger's. A node that reaches one does not sign, and gives the reason.

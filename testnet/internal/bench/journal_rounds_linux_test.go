@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
@@ -78,7 +79,7 @@ func MeasureJournal(b *testing.B, network *ScaleNetwork, dir, bucket, credential
 // switchJournals gives every member a new journal, and makes a payout that waits for their first snapshots.
 func (n *scaleNet) switchJournals(ctx context.Context, d *journalDestination, round int) error {
 	for i := range n.Nodes {
-		cfg, err := node.LoadConfig(memberDir(n.dir, i))
+		cfg, err := config.Load(memberDir(n.dir, i))
 		if err != nil {
 			return err
 		}

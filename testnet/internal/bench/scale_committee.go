@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet/internal/delay"
 )
 
@@ -91,7 +92,7 @@ func delayLinks(dir string, oneWay time.Duration) (closeLinks func(), err error)
 			p.Close()
 		}
 	}
-	genesis, err := node.LoadGenesis(memberDir(dir, 0))
+	genesis, err := datadir.LoadGenesis(memberDir(dir, 0))
 	if err != nil {
 		return closeLinks, err
 	}
@@ -108,7 +109,7 @@ func delayLinks(dir string, oneWay time.Duration) (closeLinks func(), err error)
 		proxies, peers[m.ID.String()] = append(proxies, p), peerAddress(p.Port())
 	}
 	for i := range genesis.Epoch.Members {
-		cfg, err := node.LoadConfig(memberDir(dir, i))
+		cfg, err := config.Load(memberDir(dir, i))
 		if err != nil {
 			return closeLinks, err
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/aging"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/testnet/internal/reseed"
@@ -200,7 +200,7 @@ func (r *scaleRun) generate(ctx context.Context, dir string, accounts int) error
 	if err != nil {
 		return err
 	}
-	genesis, err := node.LoadGenesis(memberDir(dir, 0))
+	genesis, err := datadir.LoadGenesis(memberDir(dir, 0))
 	if err != nil {
 		return err
 	}

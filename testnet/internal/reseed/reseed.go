@@ -18,21 +18,23 @@ import (
 	"github.com/coffer-network/coffer/consensus/raftlog"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // Members applies change to the newest state of the stopped members in dirs, and makes all of them continue from the
 // result. If it fails, the directories must be discarded.
 func Members(dirs []string, passphrase []byte, change func(*ledger.State) error) error {
-	histories := make([]node.SeatHistory, len(dirs))
+	histories := make([]recovery.SeatHistory, len(dirs))
 	for i, dir := range dirs {
 		var err error
 		if histories[i], err = node.WriteHistory(dir, passphrase, filepath.Join(dir, "reseed.history")); err != nil {
 			return fmt.Errorf("export the log of %s: %w", dir, err)
 		}
 	}
-	newest := slices.MaxFunc(histories, func(a, b node.SeatHistory) int {
+	newest := slices.MaxFunc(histories, func(a, b recovery.SeatHistory) int {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 	})
 	s := seed{history: newest.File, change: change}
@@ -54,7 +56,7 @@ type seed struct {
 }
 
 func (s *seed) install(dir string, self ledger.MemberID, passphrase []byte) (err error) {
-	genesis, err := node.LoadGenesis(dir)
+	genesis, err := datadir.LoadGenesis(dir)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -62,7 +63,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 
 // keyError gives a wrong key its exit code.
 func keyError(err error) error {
-	if errors.Is(err, node.ErrBackupKey) || errors.Is(err, keystore.ErrPassphrase) {
+	if errors.Is(err, keybackup.ErrBackupKey) || errors.Is(err, keystore.ErrPassphrase) {
 		return cli.WithExitCode(cli.ExitPassphrase, err)
 	}
 	return err
@@ -101,7 +102,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 				if err != nil {
 					return err
 				}
-				h, err := node.VerifyBackup(verify, ids...)
+				h, err := keybackup.VerifyBackup(verify, ids...)
 				if err != nil {
 					return keyError(err)
 				}
@@ -200,11 +201,11 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if err := p2p.CheckAddr(listen); err != nil {
 				return cli.Usagef("--listen must be an address such as /ip4/203.0.113.1/tcp/7101")
 			}
-			h, err := node.ReadBackupHeader(from)
+			h, err := keybackup.ReadBackupHeader(from)
 			if err != nil {
 				return err
 			}
-			o := node.RestoreOptions{Dir: f.dir, Alone: alone, Listen: listen}
+			o := keybackup.RestoreOptions{Dir: f.dir, Alone: alone, Listen: listen}
 			for _, u := range urls {
 				w, err := askWitness(cmd.Context(), u, h)
 				if err != nil {
@@ -220,7 +221,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 				return err
 			}
 			defer clear(o.Passphrase)
-			if h, err = node.Restore(from, o, ids...); err != nil {
+			if h, err = keybackup.Restore(from, o, ids...); err != nil {
 				return keyError(err)
 			}
 			if err := printBackup(cmd, "restored", from, h, f.json); err != nil || f.json {
@@ -249,8 +250,8 @@ const (
 	witnessRecent = 15 * time.Second // as long as presence lasts
 )
 
-func askWitness(ctx context.Context, url string, h node.BackupHeader) (node.Witness, error) {
-	w := node.Witness{From: url}
+func askWitness(ctx context.Context, url string, h keybackup.BackupHeader) (keybackup.Witness, error) {
+	w := keybackup.Witness{From: url}
 	c, err := client.New(url, nil)
 	if err != nil {
 		return w, err
@@ -272,7 +273,7 @@ func askWitness(ctx context.Context, url string, h node.BackupHeader) (node.Witn
 	return w, nil
 }
 
-func backupDocument(path string, h node.BackupHeader) map[string]any {
+func backupDocument(path string, h keybackup.BackupHeader) map[string]any {
 	type key struct {
 		Key     string `json:"key"`
 		Epoch   uint64 `json:"epoch"`
@@ -289,7 +290,7 @@ func backupDocument(path string, h node.BackupHeader) map[string]any {
 		"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys}
 }
 
-func printVerified(cmd *cobra.Command, path string, h node.BackupHeader, journal *journalChecker, asJSON bool) (err error) {
+func printVerified(cmd *cobra.Command, path string, h keybackup.BackupHeader, journal *journalChecker, asJSON bool) (err error) {
 	if asJSON {
 		doc := backupDocument(path, h)
 		doc["ok"], doc["journal"] = journal.ok(), journal.result
@@ -303,7 +304,7 @@ func printVerified(cmd *cobra.Command, path string, h node.BackupHeader, journal
 	return journal.finish(cmd.OutOrStdout(), asJSON)
 }
 
-func printBackup(cmd *cobra.Command, done, path string, h node.BackupHeader, asJSON bool) error {
+func printBackup(cmd *cobra.Command, done, path string, h keybackup.BackupHeader, asJSON bool) error {
 	out := cmd.OutOrStdout()
 	if asJSON {
 		return json.NewEncoder(out).Encode(backupDocument(path, h))
@@ -312,7 +313,7 @@ func printBackup(cmd *cobra.Command, done, path string, h node.BackupHeader, asJ
 	if h.Height == 0 {
 		since = "assumed from the newest key shares, because the node has not recorded which are active.\n         After a rollback this is wrong: start the node once, then write a new backup."
 	}
-	if !slices.ContainsFunc(h.Keys, func(k node.BackupKey) bool { return k.InForce }) {
+	if !slices.ContainsFunc(h.Keys, func(k keybackup.BackupKey) bool { return k.InForce }) {
 		since = "current when the backup was written; it contains only the next epoch's key shares"
 	}
 	fmt.Fprintf(out, "%-8s %s\ncluster  %s\nnode     %s\nepoch    %d, %s\ncreated  %s\n", done, path, h.Name, h.Node, h.Epoch, since, time.UnixMilli(int64(h.Millis)).UTC().Format(time.RFC3339))

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/spf13/cobra"
 )
 
@@ -37,11 +39,11 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 			if timeout <= 0 {
 				return cli.Usagef("--timeout must be positive")
 			}
-			cfg, err := node.LoadConfig(f.dir)
+			cfg, err := config.Load(f.dir)
 			if err != nil {
 				return err
 			}
-			g, err := node.LoadGenesis(f.dir)
+			g, err := datadir.LoadGenesis(f.dir)
 			if err != nil {
 				return err
 			}
@@ -72,15 +74,15 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 
 // doctorReport is the output of coffer node doctor.
 type doctorReport struct {
-	OK         bool             `json:"ok"`
-	Failed     int              `json:"failed"`
-	Warnings   int              `json:"warnings"`
-	Incomplete bool             `json:"incomplete,omitempty"` // The time ran out, or the command was interrupted.
-	Notes      []string         `json:"notes"`                // Warnings about the configuration.
-	Results    []node.Diagnosis `json:"results"`
+	OK         bool               `json:"ok"`
+	Failed     int                `json:"failed"`
+	Warnings   int                `json:"warnings"`
+	Incomplete bool               `json:"incomplete,omitempty"` // The time ran out, or the command was interrupted.
+	Notes      []string           `json:"notes"`                // Warnings about the configuration.
+	Results    []config.Diagnosis `json:"results"`
 }
 
-func newDoctorReport(notes []string, results []node.Diagnosis, incomplete bool) doctorReport {
+func newDoctorReport(notes []string, results []config.Diagnosis, incomplete bool) doctorReport {
 	r := doctorReport{Warnings: len(notes), Incomplete: incomplete, Notes: append([]string{}, notes...), Results: results}
 	for _, d := range results {
 		for _, c := range d.Checks {

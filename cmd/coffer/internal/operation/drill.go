@@ -17,21 +17,22 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/spf13/cobra"
 )
 
 // drillOutput is the JSON that coffer node drill --json prints and coffer record-drill reads.
 type drillOutput struct {
-	OK      bool               `json:"ok"`
-	Drill   node.DrillResult   `json:"drill"`
-	Journal *node.JournalCheck `json:"journal,omitempty"`
+	OK      bool                  `json:"ok"`
+	Drill   keybackup.DrillResult `json:"drill"`
+	Journal *node.JournalCheck    `json:"journal,omitempty"`
 }
 
 func newNodeDrillCmd() *cobra.Command {
 	var keys backupKeys
 	var journal journalChecker
-	var o node.DrillOptions
+	var o keybackup.DrillOptions
 	var file string
 	var peers []string
 	var asJSON bool
@@ -67,7 +68,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 				return err
 			}
 			o.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			res, err := node.Drill(cmd.Context(), file, o, ids...)
+			res, err := keybackup.Drill(cmd.Context(), file, o, ids...)
 			if err != nil {
 				return keyError(err)
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/spf13/cobra"
 )
@@ -82,7 +83,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				return cli.Usagef("--dir is required: pass the node's data directory")
 			}
 			if from == "" {
-				g, err := node.LoadGenesis(dir)
+				g, err := datadir.LoadGenesis(dir)
 				if err != nil {
 					return err
 				}
@@ -102,7 +103,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				return err
 			}
 			defer printWarnings(cmd.ErrOrStderr(), g) // They follow the summary, which is longer than a screen.
-			if id, err := node.ReadIdentity(dir); !check && err == nil && !g.Epoch.Has(id) {
+			if id, err := datadir.ReadIdentity(dir); !check && err == nil && !g.Epoch.Has(id) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the node in %s is not a member in this genesis. Its member ID is %s.\n", dir, id)
 			}
 			if asJSON {
@@ -132,7 +133,7 @@ func CheckGenesis(g ledger.Genesis, dir, cluster string) error {
 			return fmt.Errorf("genesis: the file describes the cluster %s, which is not the one given with --cluster", g.ClusterName())
 		}
 	} else if dir != "" {
-		stored, err := node.LoadGenesis(dir)
+		stored, err := datadir.LoadGenesis(dir)
 		exists = err == nil && stored.Hash() == g.Hash()
 	}
 	err := g.Validate()

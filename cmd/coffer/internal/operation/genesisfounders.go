@@ -8,7 +8,8 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/genesischeck"
 	"github.com/spf13/cobra"
 )
@@ -74,14 +75,14 @@ func readStarts(cmd *cobra.Command, model modelValues, dir string) (map[string]u
 	if err != nil {
 		return nil, err
 	}
-	id, err := node.ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(model.members, func(m ledger.Member) bool { return m.ID == id }) {
 		return nil, cli.Usagef(`your own member code is missing: "coffer node code --dir %s" prints it`, quoted(dir))
 	}
-	cfg, err := node.LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		return nil, err
 	}

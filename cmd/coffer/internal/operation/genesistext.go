@@ -19,7 +19,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/datadir"
+	"github.com/coffer-network/coffer/node/tomlfile"
 	"github.com/pelletier/go-toml/v2"
 )
 
@@ -45,7 +46,7 @@ func writeGenesis(out io.Writer, g ledger.Genesis) error {
 // in a proposal to list a chain or an asset. edit rewrites the text before it is decoded.
 func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (ledger.Genesis, error) {
 	var g ledger.Genesis
-	if err := node.ReadTOML(path, &g, edit); err != nil {
+	if err := tomlfile.Read(path, &g, edit); err != nil {
 		return g, fmt.Errorf("genesis: %w", err)
 	}
 	if reflect.ValueOf(g).IsZero() {
@@ -184,7 +185,7 @@ func ReadAnyGenesis(path string) (g ledger.Genesis, name string, err error) {
 	}
 	name = filepath.Base(path)
 	if info.IsDir() {
-		g, err = node.LoadGenesis(path)
+		g, err = datadir.LoadGenesis(path)
 		return g, name, err
 	}
 	var data []byte

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/spf13/cobra"
 )
 
@@ -65,9 +66,9 @@ another file instead, except for its name, listeners, checkpoints and peers.`,
 			if listen, _ := parsePeerAddress(member.listen); listen.dialable() {
 				member.addr = cmp.Or(member.addr, member.listen)
 			}
-			var own node.Config
+			var own config.Config
 			if o.Model == "" {
-				own, _ = node.LoadConfig(f.dir) // Join reports an invalid file.
+				own, _ = config.Load(f.dir) // Join reports an invalid file.
 			}
 			if !cmd.Flags().Changed("api") {
 				o.API = cmp.Or(own.API, o.API)

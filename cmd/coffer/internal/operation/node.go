@@ -13,6 +13,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/spf13/cobra"
 )
@@ -88,13 +90,13 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 			if err != nil {
 				return err
 			}
-			made, err := node.InitSettings(f.dir)
+			made, err := config.Init(f.dir)
 			if err != nil {
 				return err
 			}
 			withDefaults := member
 			withDefaults.operator = cmp.Or(member.operator, fmt.Sprintf("operator-%.8s", id))
-			if own, _ := node.LoadConfig(f.dir); made || own.Listen == "" { // Setting listen reports an invalid file.
+			if own, _ := config.Load(f.dir); made || own.Listen == "" { // Setting listen reports an invalid file.
 				withDefaults.listen = cmp.Or(member.listen, listenerFor(member.addr))
 			}
 			m, err := withDefaults.apply(cmd, f.dir)
@@ -128,7 +130,7 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 
 // NodeStartCommand returns the command that runs the node of node.toml. If as is not nil, it changes the
 // configuration first.
-func NodeStartCommand(as func(*node.Config)) *cobra.Command {
+func NodeStartCommand(as func(*config.Config)) *cobra.Command {
 	var f nodeFlags
 	var check, offline, debug bool
 	var logFormat string
@@ -147,11 +149,11 @@ Exits with code 3 if the passphrase is wrong.`,
 		Example: "  coffer node start --dir ./n1 --passphrase-file ./pass",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := node.LoadConfig(f.dir)
+			cfg, err := config.Load(f.dir)
 			if err != nil {
 				return err
 			}
-			g, err := node.LoadGenesis(f.dir)
+			g, err := datadir.LoadGenesis(f.dir)
 			if err != nil {
 				return err
 			}
@@ -193,12 +195,12 @@ Exits with code 3 if the passphrase is wrong.`,
 	return cmd
 }
 
-func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, asJSON bool) error {
+func printCheck(cmd *cobra.Command, cfg config.Config, g ledger.Genesis, offline, asJSON bool) error {
 	notes, err := cfg.Check(g)
 	if err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	reached := []node.Reached{}
+	reached := []config.Reached{}
 	if !offline {
 		if reached, err = cfg.Reach(cmd.Context(), g); err != nil {
 			return err

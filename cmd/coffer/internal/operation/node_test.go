@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/keybackup"
 )
 
 // A passphrase file with a byte-order mark cannot create a keystore, because nobody could type that
@@ -73,7 +73,7 @@ func TestWitnessDoubtsWhileTimeStandsStill(t *testing.T) {
 				LedgerTime: *x.ledgerTime, Now: now, Members: []client.Member{{ID: id.String(), Present: x.present, LastHeard: x.heard}},
 			})
 		}))
-		w, err := askWitness(t.Context(), srv.URL, node.BackupHeader{Node: id})
+		w, err := askWitness(t.Context(), srv.URL, keybackup.BackupHeader{Node: id})
 		srv.Close()
 		if err != nil || w.Live != x.live {
 			t.Errorf("%s: live %v, want %v (%v)", name, w.Live, x.live, err)

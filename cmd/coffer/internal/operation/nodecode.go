@@ -13,7 +13,8 @@ import (
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/spf13/cobra"
 )
 
@@ -94,11 +95,11 @@ func (f memberFlags) apply(cmd *cobra.Command, dir string) (ledger.Member, error
 		return m, cli.Usagef("the node in %s has no member code yet: pass --operator and --addr", dir)
 	}
 	if f.listen != "" {
-		if err := node.SetListen(dir, f.listen); err != nil {
+		if err := config.SetAddresses(dir, f.listen, nil); err != nil {
 			return m, err
 		}
 	}
-	if cfg, err := node.LoadConfig(dir); err == nil && cfg.ListenMismatch(m.Addr) != "" {
+	if cfg, err := config.Load(dir); err == nil && cfg.ListenMismatch(m.Addr) != "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the member code has the address %s, but %s.\nTo correct either address, run coffer node code with --addr or --listen.\n", typed.Printable(m.Addr), cfg.ListenMismatch(m.Addr))
 	}
 	if m == old {
@@ -116,14 +117,14 @@ func listenerFor(addr string) string {
 // storedMember returns the description of the node in dir from its stored code, or else from the genesis.
 // Without either, only the ID is set.
 func storedMember(dir string) (ledger.Member, error) {
-	id, err := node.ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return ledger.Member{}, err
 	}
 	path := filepath.Join(dir, memberCodeFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if g, err := node.LoadGenesis(dir); err == nil && g.Epoch.Has(id) {
+		if g, err := datadir.LoadGenesis(dir); err == nil && g.Epoch.Has(id) {
 			return g.Epoch.Members[g.Epoch.Seat(id)], nil
 		}
 		return ledger.Member{ID: id}, nil

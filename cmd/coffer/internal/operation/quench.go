@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/spf13/cobra"
 )
 
@@ -105,14 +106,14 @@ By signing, you promise never to start this member from an old disk again.`,
 }
 
 func quenchError(err error) error {
-	if errors.Is(err, node.ErrHistories) {
+	if errors.Is(err, recovery.ErrHistories) {
 		return fmt.Errorf("%w; compare the histories and choose one with --history NAME; payouts that only the other history contains will appear as losses", err)
 	}
 	return keyError(err)
 }
 
 // showQuench prints the summary that operators review before they sign.
-func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
+func (f *nodeFlags) showQuench(cmd *cobra.Command, q *recovery.Quench) error {
 	e := q.State.Epoch()
 	names := func(ms []ledger.MemberID) string {
 		var out []string

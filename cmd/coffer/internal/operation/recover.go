@@ -11,12 +11,13 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/spf13/cobra"
 )
 
 type recoverFlags struct {
 	nodeFlags
-	node.RecoveryOptions
+	recovery.Options
 	keys  backupKeys
 	from  string
 	peers []string
@@ -55,7 +56,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 	cmd.Flags().StringArrayVar(&f.Gone, "gone", nil, "remove this member, which has neither a disk nor a backup (repeatable)")
 	cmd.Flags().StringArrayVar(&f.Without, "without", nil, "do not wait for this member, but keep it in the committee (repeatable)")
 	cmd.Flags().BoolVar(&f.SignedWithoutJournal, "signed-without-journal", false, "do not count this node's journal as a witness, because it may be outdated")
-	cmd.Flags().DurationVar(&f.Wait, "wait", node.DefaultRecoveryWait, "how long to wait for each step of the other operators")
+	cmd.Flags().DurationVar(&f.Wait, "wait", recovery.DefaultWait, "how long to wait for each step of the other operators")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "confirm the plan, and that this node never signed without its journal")
 	return cmd
 }
@@ -73,13 +74,13 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 		f.Peers[name] = addr
 	}
 	f.Progress = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) }
-	f.Confirm = func(p node.RecoveryPlan) error { return f.confirm(cmd, p) }
+	f.Confirm = func(p recovery.Plan) error { return f.confirm(cmd, p) }
 	out, err := f.recover(cmd.Context())
 	switch {
 	case err != nil && out.Signed:
 		return fmt.Errorf("%w\nThis node has signed a recovery, so do not start it yet. Run the command again together with the other operators, "+
 			"all with --without NAME if a member keeps failing. If too few witnesses remain, finish with `coffer node disaster-recovery`", err)
-	case errors.Is(err, node.ErrIncomplete):
+	case errors.Is(err, recovery.ErrIncomplete):
 		return fmt.Errorf("%w\nNothing was changed. Bring in the missing witnesses, or leave out a faulty member with --without NAME. "+
 			"Otherwise follow docs/operate/disaster-recovery.md, which uses `coffer node disaster-recovery`", err)
 	case err != nil:
@@ -102,28 +103,28 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 	return f.print(cmd, map[string]any{"height": out.Plan.Height, "head": out.Head, "epoch": out.Plan.Epoch, "witnesses": witnesses, "plan": out.Plan}, text)
 }
 
-func blockerList(plan node.RecoveryPlan) string {
+func blockerList(plan recovery.Plan) string {
 	return "\nWARNING: payouts will stay stopped after the recovery until this is corrected:\n  - " + strings.Join(plan.RefreshBlockers, "\n  - ")
 }
 
-func (f *recoverFlags) recover(ctx context.Context) (out node.RecoveryOutcome, err error) {
+func (f *recoverFlags) recover(ctx context.Context) (out recovery.Outcome, err error) {
 	pass, err := f.passphrase.read(f.from != "")
 	if err != nil {
 		return out, err
 	}
 	defer clear(pass)
 	if f.from == "" {
-		return node.Recover(ctx, f.dir, pass, f.RecoveryOptions)
+		return node.Recover(ctx, f.dir, pass, f.Options)
 	}
 	ids, err := f.keys.identities()
 	if err != nil {
 		return out, err
 	}
-	return node.RecoverFrom(ctx, f.dir, pass, f.RecoveryOptions, f.from, ids...)
+	return node.RecoverFrom(ctx, f.dir, pass, f.Options, f.from, ids...)
 }
 
 // confirm shows the plan and asks the operator. Only --yes or a typed answer confirms it.
-func (f *recoverFlags) confirm(cmd *cobra.Command, plan node.RecoveryPlan) error {
+func (f *recoverFlags) confirm(cmd *cobra.Command, plan recovery.Plan) error {
 	w := cmd.OutOrStdout()
 	if f.json {
 		w = cmd.ErrOrStderr()
@@ -142,7 +143,7 @@ func (f *recoverFlags) confirm(cmd *cobra.Command, plan node.RecoveryPlan) error
 	return nil
 }
 
-func showRecoveryPlan(w io.Writer, plan node.RecoveryPlan) error {
+func showRecoveryPlan(w io.Writer, plan recovery.Plan) error {
 	fmt.Fprintf(w, "\nRecovery plan %s. Check that all operators see this code.\n\n", plan.Code)
 	table := cli.NewPrinter(w)
 	table.Row("MEMBER", "RECORDS UP TO", "KEY SHARES", "WITNESS")

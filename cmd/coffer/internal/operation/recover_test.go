@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/spf13/cobra"
 )
 
 func TestRecoveryPlanNeedsAnExplicitAnswer(t *testing.T) {
-	plan := node.RecoveryPlan{Code: "f993490bab628032", Of: "node-1", Height: 79, Time: time.Now(), OwnJournal: true, Participants: []node.RecoveryParticipant{
+	plan := recovery.Plan{Code: "f993490bab628032", Of: "node-1", Height: 79, Time: time.Now(), OwnJournal: true, Participants: []recovery.Participant{
 		{Name: "node-1", Height: 79, Witness: "journal", KeyShares: true},
 		{Name: "node-2", NoWitness: "it has no journal"},
 	}}

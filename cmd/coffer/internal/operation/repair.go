@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/recovery"
 	"github.com/spf13/cobra"
 )
 
@@ -40,7 +41,7 @@ The machine's clock must be correct. If the command is interrupted, run it again
 			}
 			if f.json {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{
-					"ok": true, "repaired": r != node.Repairs{}, "refetch": r.Refetch, "aside": r.Aside,
+					"ok": true, "repaired": r != recovery.Repairs{}, "refetch": r.Refetch, "aside": r.Aside,
 					// Both can exceed what a JSON number holds exactly.
 					"unfounded_rules": strconv.FormatUint(r.Rules, 10), "impossible_term": strconv.FormatUint(r.Term, 10),
 				})
@@ -53,8 +54,8 @@ The machine's clock must be correct. If the command is interrupted, run it again
 	return cmd
 }
 
-func printRepairs(w io.Writer, r node.Repairs) {
-	if r == (node.Repairs{}) {
+func printRepairs(w io.Writer, r recovery.Repairs) {
+	if r == (recovery.Repairs{}) {
 		fmt.Fprintln(w, "Nothing needs repair.\nIf this node does not catch up while the others work, run: coffer node refetch --force")
 		return
 	}
@@ -94,11 +95,7 @@ caught up, so use --force only while the other members can elect a leader withou
 				return err
 			}
 			defer clear(pass)
-			refetch := node.Refetch
-			if force {
-				refetch = node.ForceRefetch
-			}
-			aside, err := refetch(f.dir, pass)
+			aside, err := recovery.Refetch(f.dir, pass, force)
 			if err != nil {
 				return keyError(err)
 			}

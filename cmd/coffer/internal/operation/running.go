@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/spf13/cobra"
 )
 
@@ -45,7 +46,7 @@ and names that setting. In both cases the node keeps its current settings.`,
 			if f.json {
 				return json.NewEncoder(out).Encode(struct {
 					OK bool `json:"ok"`
-					node.Reloaded
+					config.Reloaded
 				}{true, r})
 			}
 			fmt.Fprintln(out, "reloaded", cmp.Or(strings.Join(r.Changed, ", "), "nothing changed"))

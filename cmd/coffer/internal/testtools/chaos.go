@@ -15,7 +15,8 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/internal/userfile"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/chaos"
 	"github.com/coffer-network/coffer/testnet/traitor"
@@ -98,7 +99,7 @@ func newTroubledNodeCmd() *cobra.Command {
 	var file string
 	cmd := operation.NodeStartCommand(nil)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		g, err := node.LoadGenesis(cmd.Flag("dir").Value.String())
+		g, err := datadir.LoadGenesis(cmd.Flag("dir").Value.String())
 		if err != nil {
 			return err
 		}
@@ -117,8 +118,8 @@ func newTroubledNodeCmd() *cobra.Command {
 // newTraitorCmd runs a node that lies; it is refused anywhere but on test networks.
 func newTraitorCmd() *cobra.Command {
 	var of, fault, marker string
-	var liar node.Traitor = traitor.New()
-	cmd := operation.NodeStartCommand(func(c *node.Config) { c.TraitorOf, c.Traitor = of, liar })
+	var liar config.Traitor = traitor.New()
+	cmd := operation.NodeStartCommand(func(c *config.Config) { c.TraitorOf, c.Traitor = of, liar })
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if fault == "" {
 			return nil
