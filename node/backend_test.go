@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/signers"
 )
 
 // With two of four members down, no clock attestation is ordered. Ledger time stops, and by that time both were
@@ -22,7 +22,7 @@ func TestGoneWhileLedgerTimeStandsStill(t *testing.T) {
 		t.Helper()
 		gone := planGone(c.s, now, started, last)
 		slices.SortFunc(gone, func(a, b ledger.MemberID) int { return slices.Compare(a[:], b[:]) })
-		if got := api.Spare(c.s, gone); !slices.Equal(gone, want) || got != spare {
+		if got := signers.Assess(c.s, gone, nil).Spare(); !slices.Equal(gone, want) || got != spare {
 			t.Errorf("%s: gone %v, %d to spare; want %v, %d", what, gone, got, want, spare)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
@@ -393,7 +394,7 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {
 	s := api.HTTPServer(h, n.log)
 	n.wg.Go(func() {
-		if err := s.Serve(api.Bound(l)); err != nil && !errors.Is(err, http.ErrServerClosed) {
+		if err := s.Serve(admission.Bound(l)); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			n.log.Error("listener stopped unexpectedly", slog.String("addr", l.Addr().String()), slog.Any("err", err))
 		}
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/internal/iccert"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -99,7 +100,7 @@ func (b *book) queryTip(ctx context.Context, from, n uint64) (t tip, some []bloc
 	}
 	t.time = cert.Time
 	hash := leaf("last_block_hash")
-	if none := wire.TreeHash("empty"); hash == nil && !bytes.Equal(cert.Data(b.id), none[:]) {
+	if none := iccert.TreeHash("empty"); hash == nil && !bytes.Equal(cert.Data(b.id), none[:]) {
 		return t, nil, fmt.Errorf("%w: %w: it has blocks but does not certify the last block's hash as ICRC-3 requires", chains.ErrEndpoint, errStopped)
 	}
 	if hash != nil {

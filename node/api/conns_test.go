@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 // Idle connections of one address lock out nobody, not even that address. A connection with a call in progress is not
@@ -23,7 +24,7 @@ func TestIdleConnectionsShutNobodyOut(t *testing.T) {
 	}
 	c := apitest.NewWithKeys(t)
 	srv := api.HTTPServer(api.New(c, api.Config{History: c.History()}), slog.New(slog.DiscardHandler))
-	go func() { _ = srv.Serve(api.Bound(l)) }()
+	go func() { _ = srv.Serve(admission.Bound(l)) }()
 	defer srv.Close()
 
 	dial := func(from string) net.Conn {

@@ -20,6 +20,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 const secretEndpoint = "http://user:hunter2@10.1.2.3:8332"
@@ -443,7 +444,7 @@ func TestBoundRefusesNothingAndHoldsBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := api.Bound(l)
+	b := admission.Bound(l)
 	c, err := net.Dial("tcp4", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/netip"
 	"time"
@@ -199,6 +198,3 @@ func HTTPServer(h http.Handler, log *slog.Logger) *http.Server {
 		ConnState:         admission.ShareConnections(admission.Proxies(p.proxies)),
 	}
 }
-
-// Bound limits the open connections of a listener. Further ones wait in the kernel's queue and use no memory here.
-func Bound(l net.Listener) net.Listener { return admission.Bound(l) }

@@ -20,6 +20,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
 // getFrom serves one GET from an address, with headers given as name and value in turn.
@@ -149,7 +150,7 @@ func TestOneCallerBehindAProxyLeavesConnectionsToOthers(t *testing.T) {
 				}
 				c, l := apitest.NewWithKeys(t), &proxyListener{conns: make(chan net.Conn, 2048), closed: make(chan struct{})}
 				srv := api.HTTPServer(api.New(c, api.Config{History: c.History(), Proxies: proxies}), slog.New(slog.DiscardHandler))
-				go func() { _ = srv.Serve(api.Bound(l)) }()
+				go func() { _ = srv.Serve(admission.Bound(l)) }()
 				defer srv.Close()
 				began, most := time.Now(), int64(0)
 				for i := range 1024 {
@@ -257,7 +258,7 @@ func TestIdleConnectionsOfAProxyShutNobodyOut(t *testing.T) {
 		}
 		c, l := apitest.NewWithKeys(t), &proxyListener{conns: make(chan net.Conn, 2048), closed: make(chan struct{})}
 		srv := api.HTTPServer(api.New(c, api.Config{History: c.History(), Proxies: proxies}), slog.New(slog.DiscardHandler))
-		go func() { _ = srv.Serve(api.Bound(l)) }()
+		go func() { _ = srv.Serve(admission.Bound(l)) }()
 		defer srv.Close()
 		for range 1024 {
 			time.Sleep(time.Second / 48) // within the rate limit

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/signers"
 )
@@ -13,10 +12,6 @@ import (
 func (v view) signers(st NodeStatus) signers.Assessment {
 	return signers.Assess(v.State, st.Gone, st.Obstacles)
 }
-
-// Spare returns how many more members can go offline before signing stops. If it is negative, signing has stopped. gone
-// is NodeStatus.Gone. The field maySpare of a node's status also considers the members that are online but cannot sign.
-func Spare(s *ledger.State, gone []ledger.MemberID) int { return signers.Assess(s, gone, nil).Spare() }
 
 // signerWaits names the members that cannot sign on a chain. If they stop its payouts, the first wait says so.
 func (v view) signerWaits(st NodeStatus, chain string) (waits []client.Waiting, stopped bool) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/internal/iccert"
 	"github.com/coffer-network/coffer/ledger/address"
 	bls "github.com/consensys/gnark-crypto/ecc/bls12-381"
 	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
@@ -43,7 +44,7 @@ func newSubnet(seed []byte, name string) (subnet, error) {
 	s := subnet{secret: e.BigInt(new(big.Int))}
 	_, _, _, g2 := bls.Generators()
 	pub := new(bls.G2Affine).ScalarMultiplication(&g2, s.secret).Bytes()
-	s.der = append(bytes.Clone(wire.KeyPrefix), pub[:]...)
+	s.der = append([]byte(iccert.KeyPrefix), pub[:]...)
 	s.id = selfAuthenticating(s.der)
 	return s, nil
 }
@@ -57,14 +58,14 @@ func tree(v any) (node any, hash [32]byte) {
 	case string:
 		return tree([]byte(x))
 	case []byte:
-		return []any{3, x}, wire.TreeHash("leaf", x)
+		return []any{3, x}, iccert.TreeHash("leaf", x)
 	case dir:
 		var nodes []any
 		var hashes [][32]byte
 		for _, label := range slices.Sorted(maps.Keys(x)) {
 			below, h := tree(x[label])
 			nodes = append(nodes, []any{2, []byte(label), below})
-			hashes = append(hashes, wire.TreeHash("labeled", []byte(label), h[:]))
+			hashes = append(hashes, iccert.TreeHash("labeled", []byte(label), h[:]))
 		}
 		return join(nodes, hashes)
 	}
@@ -74,14 +75,14 @@ func tree(v any) (node any, hash [32]byte) {
 func join(nodes []any, hashes [][32]byte) (any, [32]byte) {
 	switch len(nodes) {
 	case 0:
-		return []any{0}, wire.TreeHash("empty")
+		return []any{0}, iccert.TreeHash("empty")
 	case 1:
 		return nodes[0], hashes[0]
 	}
 	half := len(nodes) / 2
 	left, l := join(nodes[:half], hashes[:half])
 	right, r := join(nodes[half:], hashes[half:])
-	return []any{1, left, right}, wire.TreeHash("fork", l[:], r[:])
+	return []any{1, left, right}, iccert.TreeHash("fork", l[:], r[:])
 }
 
 func (n *Node) replicaID() []byte { return selfAuthenticating(n.replicaKey()) }
@@ -139,7 +140,7 @@ func parts(ranges [][2][]byte) dir {
 
 func sign(by *subnet, state dir, delegation map[string]any) []byte {
 	t, root := tree(state)
-	h, err := bls.HashToG1(append([]byte(wire.StateRoot), root[:]...), []byte(wire.SignatureDomain))
+	h, err := bls.HashToG1(append([]byte(iccert.StateRoot), root[:]...), []byte(iccert.SignatureDomain))
 	if err != nil {
 		panic(err)
 	}

@@ -16,15 +16,6 @@ type Certificate struct {
 	tree iccert.Tree
 }
 
-// KeyPrefix is the prefix of a subnet's key in DER. The 96 bytes of the key follow it.
-var KeyPrefix = []byte(iccert.KeyPrefix)
-
-// SignatureDomain is the domain of a subnet's signatures, and StateRoot precedes the tree's hash in the signed message.
-const (
-	SignatureDomain = iccert.SignatureDomain
-	StateRoot       = iccert.StateRoot
-)
-
 // Decoder decodes the responses of replicas, whose hash trees can be deeply nested. Replicas write a query
 // reply as a map of indefinite length, to which the same limits of size and nesting apply.
 var Decoder cbor.DecMode = limitedDecoder{iccert.Decoder}
@@ -63,9 +54,6 @@ func Verify(b, root, canister []byte) (*Certificate, error) {
 
 // Leaf returns the value at a path, or nil if the certificate does not show it.
 func (c *Certificate) Leaf(path ...[]byte) []byte { return c.tree.Leaf(path...) }
-
-// TreeHash returns the hash of a tree node of the given kind: "fork", "labeled", "leaf" or "empty".
-func TreeHash(kind string, parts ...[]byte) [32]byte { return iccert.TreeHash(kind, parts...) }
 
 // CertifiedTree parses a canister's own hash tree, verifies that its hash is the canister's certified data,
 // and returns a function that looks up its leaves.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/iccert"
 )
 
 func TestCandid(t *testing.T) {
@@ -83,8 +84,8 @@ func FuzzCandid(f *testing.F) {
 func FuzzCertificate(f *testing.F) {
 	f.Add([]byte{0xa2, 0x64, 't', 'r', 'e', 'e', 0x83, 2, 0x41, 1, 0x82, 3, 0x41, 2, 0x69, 's', 'i', 'g', 'n', 'a', 't', 'u', 'r', 'e', 0x40})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		alloctest.Within(t, 256*len(b), func() { _, _ = Verify(b, KeyPrefix, []byte{1}) })
-		if _, err := Verify(b, KeyPrefix, []byte{1}); err == nil {
+		alloctest.Within(t, 256*len(b), func() { _, _ = Verify(b, []byte(iccert.KeyPrefix), []byte{1}) })
+		if _, err := Verify(b, []byte(iccert.KeyPrefix), []byte{1}); err == nil {
 			t.Fatal("a certificate without a key")
 		}
 	})
@@ -116,7 +117,7 @@ func TestLargeResponsesHaveAFixedLimit(t *testing.T) {
 	nulls := append(AppendLEB([]byte("DIDL\x01\x6d\x7f\x01\x00"), 2<<20), make([]byte, 1<<20)...)
 	alloctest.Within(t, 0, func() { _, _ = Decode(nulls) })
 	maps := []byte("\xa1\x64tree\x99\xff\xff" + strings.Repeat("\xa1\x00\x00", 0xffff))
-	alloctest.Within(t, 0, func() { _, _ = Verify(maps, KeyPrefix, []byte{1}) })
+	alloctest.Within(t, 0, func() { _, _ = Verify(maps, []byte(iccert.KeyPrefix), []byte{1}) })
 }
 
 func TestAFullPageOfShortBlocksFitsTheBudget(t *testing.T) {
