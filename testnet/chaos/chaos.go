@@ -23,7 +23,6 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/traitor"
@@ -73,7 +72,7 @@ type chaosRun struct {
 	breaches []string
 
 	bringers   []*bringer
-	faults     []chaosreport.FaultDone
+	faults     []FaultDone
 	misbehaved map[string]bool        // hostile kinds that the member really carried out
 	sick       int                    // node of the last fault; -1: none yet
 	repeats    int                    // further faults that have hit it since
@@ -126,7 +125,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	r = Report{Faults: map[string]int{}, Detail: Detail{
 		Seed: c.Seed, Version: node.Version, N: chaosNodes, F: chaosF, M: chaosM, Q: run.net.Genesis.Epoch.Q(), RaftMillis: c.RaftMillis, Judged: !c.Untimed,
 		Skipped: skipped, Refused: map[string]int{}, ByAction: map[string]int{}, Outflows: map[string]int{}, Custody: map[string]string{}, Liabilities: map[string]string{},
-		Processes: map[string]chaosreport.ProcessSize{}, Breaches: []string{},
+		Processes: map[string]ProcessSize{}, Breaches: []string{},
 	}}
 	for kind, why := range skipped {
 		run.say("skipped: %s (%s)", kind, why)
@@ -269,7 +268,7 @@ func (r *chaosRun) loadAndJudge(ctx context.Context, abort func(), rep *Report, 
 	}
 	for name, was := range sizes {
 		now := r.sizes()[name]
-		rep.Detail.Processes[name] = chaosreport.ProcessSize{FDs: [2]int{was.FDs[0], now.FDs[0]}, RSSMiB: [2]float64{was.RSSMiB[0], now.RSSMiB[0]}}
+		rep.Detail.Processes[name] = ProcessSize{FDs: [2]int{was.FDs[0], now.FDs[0]}, RSSMiB: [2]float64{was.RSSMiB[0], now.RSSMiB[0]}}
 		if now.FDs[0] > was.FDs[0]+fdSlack {
 			rep.Leaks++
 			r.breach("%s has %d open files, and had %d at the start", name, now.FDs[0], was.FDs[0])
@@ -597,12 +596,12 @@ func (r *chaosRun) awaitRewind(ctx context.Context) {
 	})
 }
 
-func (r *chaosRun) beginFault(kind, target string, wasLeader bool) chaosreport.FaultDone {
+func (r *chaosRun) beginFault(kind, target string, wasLeader bool) FaultDone {
 	now := time.Now()
-	return chaosreport.FaultDone{Kind: kind, Target: target, WasLeader: wasLeader, Begun: now, Start: now.Sub(r.begun).Seconds(), Gap: -1}
+	return FaultDone{Kind: kind, Target: target, WasLeader: wasLeader, Begun: now, Start: now.Sub(r.begun).Seconds(), Gap: -1}
 }
 
-func (r *chaosRun) faulted(d chaosreport.FaultDone) {
+func (r *chaosRun) faulted(d FaultDone) {
 	d.End = time.Since(r.begun).Seconds()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -795,10 +794,10 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 }
 
 // sizes are of the nodes' processes now; where the system does not tell, nothing.
-func (r *chaosRun) sizes() map[string]chaosreport.ProcessSize {
-	m := map[string]chaosreport.ProcessSize{}
+func (r *chaosRun) sizes() map[string]ProcessSize {
+	m := map[string]ProcessSize{}
 	for _, np := range r.net.Nodes {
-		var s chaosreport.ProcessSize
+		var s ProcessSize
 		fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", np.Proc().Pid()))
 		if err != nil {
 			continue

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
@@ -140,7 +139,7 @@ func permitted(kinds []string, missing map[string]string) []string {
 }
 
 // longestQuiet returns the longest time between the starts of two consecutive faults.
-func longestQuiet(fs []chaosreport.FaultDone) (most float64) {
+func longestQuiet(fs []FaultDone) (most float64) {
 	for i := 1; i < len(fs); i++ {
 		most = max(most, fs[i].Start-fs[i-1].Start)
 	}

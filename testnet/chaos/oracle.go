@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 )
 
 // The chaos run's verdicts: functions of what the chains, the nodes and the clients were seen to say. None asks a node
@@ -190,13 +189,6 @@ func linearizable(reqs []posted, reads []readDone) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(nonceModel, ops, checkFor)
 }
 
-// The report and its parts are declared and documented in package internal/chaosreport.
-type (
-	Report = chaosreport.Report // the verdict of a run
-	Spread = chaosreport.Spread // summarizes durations in milliseconds
-	Detail = chaosreport.Detail // the measurements behind the verdict
-)
-
 // Goals of spec consensus §13.
 const (
 	goalLeaderP50 = 1000.0 // ms
@@ -210,7 +202,7 @@ const medianSamples = 5
 
 // failoverMillis returns the times to the next acknowledged request after each kill of the leader, and after each
 // graceful shutdown of it.
-func failoverMillis(faults []chaosreport.FaultDone) (kills, handovers []float64) {
+func failoverMillis(faults []FaultDone) (kills, handovers []float64) {
 	for _, f := range faults {
 		switch {
 		case !f.WasLeader || f.Gap < 0:

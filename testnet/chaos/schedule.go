@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
@@ -95,7 +94,7 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault, deadline time.Time,
 		}
 		done[kind] = !hostile(f.Kind) || r.misbehaved[f.Kind]
 		if kind.Leader { // During an election, the kill hits a follower.
-			done[kind] = slices.ContainsFunc(r.faults, func(d chaosreport.FaultDone) bool { return d.Kind == faultKill && d.WasLeader })
+			done[kind] = slices.ContainsFunc(r.faults, func(d FaultDone) bool { return d.Kind == faultKill && d.WasLeader })
 		}
 		if !done[kind] {
 			plan = append(plan, f)

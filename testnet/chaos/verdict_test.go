@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 )
 
 // The hostile fault uses up the time, and the leader is never killed.
@@ -54,8 +52,8 @@ func TestAKillThatMissesTheLeaderIsRepeatedOrABreach(t *testing.T) {
 }
 
 // leaderFaults returns that many samples of each median, and faults that are no samples.
-func leaderFaults(kills, handovers int) []chaosreport.FaultDone {
-	type faults = []chaosreport.FaultDone
+func leaderFaults(kills, handovers int) []FaultDone {
+	type faults = []FaultDone
 	return slices.Concat(
 		slices.Repeat(faults{{Kind: faultKill, WasLeader: true}}, kills),
 		slices.Repeat(faults{{Kind: faultHandover, WasLeader: true}}, handovers-1),

@@ -577,14 +577,6 @@ func TestPortInUse(t *testing.T) {
 	}
 }
 
-// TestEthNodeOfOldScripts: coffer testnet ethnode, which was the Ethereum node in 0.1.0, starts it.
-func TestEthNodeOfOldScripts(t *testing.T) {
-	c := command(t.Context(), "testnet", "ethnode", "--datadir", t.TempDir(), "--port", "0")
-	if err := c.Run(); err == nil || lastLine(c.err.String()) != "coffer-ethnode: port 0 is out of range" {
-		t.Errorf("%v: %s", err, c.err.String())
-	}
-}
-
 // TestWrongPassphrase: exit code 3, no retry, and the passphrase is not echoed.
 func TestWrongPassphrase(t *testing.T) {
 	dir := t.TempDir()

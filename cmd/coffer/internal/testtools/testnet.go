@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
@@ -194,7 +193,7 @@ flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, --demo=custodians a custodian's theft, and --demo=recovery the loss of all disks")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
-	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
+	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd())
 	return cmd
 }
 
@@ -226,20 +225,6 @@ func (d *demoFlag) Set(text string) error {
 		*d = demoLending
 	}
 	return nil
-}
-
-// newEthNodeCmd hands over to the testnet's Ethereum node, which was part of this program in 0.1.0.
-func newEthNodeCmd() *cobra.Command {
-	return &cobra.Command{
-		Use: "ethnode", Hidden: true, DisableFlagParsing: true,
-		RunE: func(cmd *cobra.Command, a []string) error {
-			path, err := testnet.FindEthNode(cmd.Context(), testnet.NewProgress(cmd.ErrOrStderr()))
-			if err != nil {
-				return err
-			}
-			return syscall.Exec(path, append([]string{path}, a...), os.Environ())
-		},
-	}
 }
 
 type controlFlags struct {

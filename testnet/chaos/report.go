@@ -1,5 +1,4 @@
-// Package chaosreport declares the report of coffer chaos, which the packages chaos and testnet both export.
-package chaosreport
+package chaos
 
 import (
 	"fmt"
