@@ -21,7 +21,7 @@ func TestTheAppAndItsWallet(t *testing.T) {
 	node := httptest.NewServer(api.New(apitest.NewWithKeys(t), api.Config{}))
 	defer node.Close()
 	pin := must[*client.Pin](t)(client.Meet(t.Context(), must[*client.Client](t)(client.New(node.URL, nil))))
-	control := must[*Control](t)(StartControl(ControlConfig{Dir: dir}))
+	control := must[*Control](t)(startControl(controlConfig{Dir: dir}))
 	defer func() { _ = control.Stop(t.Context()) }()
 	url, token, _ := strings.Cut(control.Link(), "#/?t=")
 	authorize := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) }

@@ -28,8 +28,8 @@ const (
 	etherDecimals   = 18
 )
 
-// ControlConfig is what the control server acts upon.
-type ControlConfig struct {
+// controlConfig is what the control server acts upon.
+type controlConfig struct {
 	Dir     string
 	Bitcoin interface {
 		Fund(ctx context.Context, address string, sats int64) (txid string, err error)
@@ -39,22 +39,23 @@ type ControlConfig struct {
 		FundETH(ctx context.Context, to common.Address, wei *big.Int) (common.Hash, error)
 		FundToken(ctx context.Context, to common.Address, units *big.Int) (common.Hash, error)
 	}
-	Further interface {
-		Fund(ctx context.Context, asset, to string, units uint64) error
-	}
-	Prices interface {
+	Prices interface { // the members' feed
 		Set(asset, price string) error
 	}
-	Nodes interface {
+	Network interface {
+		Fund(ctx context.Context, asset, to string, units uint64) (id string, err error)
+		SetPrice(asset, price string) error
 		End(ctx context.Context, name string, kill bool) error
 		Begin(ctx context.Context, name string) error
+		rollupNamed(name string) (*Rollup, error)
+		evmNamed(name string) (*Ethereum, error)
 	}
 }
 
 // Control lets `coffer testnet faucet|price|mine|stop|start` in another terminal reach the running testnet, and the app in a
 // browser. Who can read the directory's testnet.json, or has the link that the testnet printed, may use it; no other web page can.
 type Control struct {
-	cfg    ControlConfig
+	cfg    controlConfig
 	server *loopbackServer
 	path   string
 	token  string
@@ -98,8 +99,8 @@ type mineAnswer struct {
 	Height int64 `json:"height"`
 }
 
-// StartControl serves on a random port of loopback and records it in the directory.
-func StartControl(cfg ControlConfig) (*Control, error) {
+// startControl serves on a random port of loopback and records it in the directory.
+func startControl(cfg controlConfig) (*Control, error) {
 	c := &Control{cfg: cfg, path: filepath.Join(cfg.Dir, controlFile), token: hex.EncodeToString(randomSecret())}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /faucet", action(c.faucet))
@@ -203,11 +204,8 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 		if !units.IsUint64() {
 			return answer, fmt.Errorf("%s %s is more than the faucet can send", req.Amount, req.Asset)
 		}
-		if n, ok := c.cfg.Further.(*Network); ok { // The released interface has no way to return the ID.
-			answer.TxID, err = n.send(ctx, req.Asset, req.Address, units.Uint64())
-			return answer, err
-		}
-		return answer, c.cfg.Further.Fund(ctx, req.Asset, req.Address, units.Uint64())
+		answer.TxID, err = c.cfg.Network.Fund(ctx, req.Asset, req.Address, units.Uint64())
+		return answer, err
 	}
 	return answer, fmt.Errorf("the faucet has no %.20q: it gives BTC, ETH, USDT, SOL, USDC, ICP and LTC", req.Asset)
 }
@@ -238,10 +236,10 @@ func parseAmount(text string, decimals int) (*big.Int, error) {
 }
 
 func (c *Control) price(_ context.Context, req priceRequest) (struct{}, error) {
-	if n, err := c.network(); err == nil && !req.MembersOnly {
-		return struct{}{}, n.SetPrice(req.Asset, req.Price)
+	if req.MembersOnly {
+		return struct{}{}, c.cfg.Prices.Set(req.Asset, req.Price)
 	}
-	return struct{}{}, c.cfg.Prices.Set(req.Asset, req.Price)
+	return struct{}{}, c.cfg.Network.SetPrice(req.Asset, req.Price)
 }
 
 func (c *Control) mine(ctx context.Context, req mineRequest) (answer mineAnswer, err error) {
@@ -250,11 +248,11 @@ func (c *Control) mine(ctx context.Context, req mineRequest) (answer mineAnswer,
 }
 
 func (c *Control) stop(ctx context.Context, req nodeRequest) (struct{}, error) {
-	return struct{}{}, c.cfg.Nodes.End(ctx, req.Node, req.Kill)
+	return struct{}{}, c.cfg.Network.End(ctx, req.Node, req.Kill)
 }
 
 func (c *Control) start(ctx context.Context, req nodeRequest) (struct{}, error) {
-	return struct{}{}, c.cfg.Nodes.Begin(ctx, req.Node)
+	return struct{}{}, c.cfg.Network.Begin(ctx, req.Node)
 }
 
 // ControlClient reaches a running testnet from another process.

@@ -2,7 +2,6 @@ package testnet
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -28,22 +27,10 @@ type strayAnswer struct {
 	Token string `json:"token"`
 }
 
-// network returns the running network. The released interface of ControlConfig.Further cannot gain methods.
-func (c *Control) network() (*Network, error) {
-	if n, ok := c.cfg.Further.(*Network); ok {
-		return n, nil
-	}
-	return nil, errors.New("this control server belongs to no network")
-}
-
 // faucetRollup sends an asset that is named like usdc.base.
 func (c *Control) faucetRollup(ctx context.Context, req FaucetRequest) (answer faucetAnswer, err error) {
-	n, err := c.network()
-	if err != nil {
-		return answer, err
-	}
 	symbol, name, _ := strings.Cut(strings.ToLower(req.Asset), ".")
-	r, err := n.rollupNamed(name)
+	r, err := c.cfg.Network.rollupNamed(name)
 	switch {
 	case err != nil:
 		return answer, err
@@ -56,11 +43,7 @@ func (c *Control) faucetRollup(ctx context.Context, req FaucetRequest) (answer f
 }
 
 func (c *Control) outage(ctx context.Context, req outageRequest) (done struct{}, err error) {
-	n, err := c.network()
-	if err != nil {
-		return done, err
-	}
-	r, err := n.rollupNamed(req.Chain)
+	r, err := c.cfg.Network.rollupNamed(req.Chain)
 	if err != nil {
 		return done, err
 	}
@@ -71,11 +54,7 @@ func (c *Control) outage(ctx context.Context, req outageRequest) (done struct{},
 }
 
 func (c *Control) stray(ctx context.Context, req strayRequest) (answer strayAnswer, err error) {
-	n, err := c.network()
-	if err != nil {
-		return answer, err
-	}
-	e, err := n.evmNamed(req.Chain)
+	e, err := c.cfg.Network.evmNamed(req.Chain)
 	if err != nil {
 		return answer, err
 	}

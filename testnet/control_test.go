@@ -106,15 +106,30 @@ func (a *asked) FundToken(_ context.Context, to common.Address, units *big.Int) 
 	a.calls = append(a.calls, "USDT "+to.Hex()+" "+units.String())
 	return common.Hash{2}, nil
 }
-func (a *asked) End(_ context.Context, name string, kill bool) error {
-	a.calls = append(a.calls, fmt.Sprint("end ", name, " ", kill))
-	return nil
-}
-func (a *asked) Begin(_ context.Context, name string) error { return fmt.Errorf("%s runs", name) }
 func (a *asked) Set(asset, price string) error {
-	a.calls = append(a.calls, "price "+asset+" "+price)
+	a.calls = append(a.calls, "members' price "+asset+" "+price)
 	return nil
 }
+
+// askedNetwork records the calls to a network that has no rollups.
+type askedNetwork struct {
+	*Network
+	log *asked
+}
+
+func (n askedNetwork) Fund(_ context.Context, asset, to string, units uint64) (string, error) {
+	n.log.calls = append(n.log.calls, fmt.Sprint(asset, " ", to, " ", units))
+	return "s1", nil
+}
+func (n askedNetwork) SetPrice(asset, price string) error {
+	n.log.calls = append(n.log.calls, "price "+asset+" "+price)
+	return nil
+}
+func (n askedNetwork) End(_ context.Context, name string, kill bool) error {
+	n.log.calls = append(n.log.calls, fmt.Sprint("end ", name, " ", kill))
+	return nil
+}
+func (askedNetwork) Begin(_ context.Context, name string) error { return fmt.Errorf("%s runs", name) }
 
 func TestControlFromAnotherTerminal(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
@@ -122,16 +137,19 @@ func TestControlFromAnotherTerminal(t *testing.T) {
 		t.Error(err)
 	}
 	var world asked
-	control := must[*Control](t)(StartControl(ControlConfig{Dir: dir, Bitcoin: &world, Ethereum: &world, Prices: &world, Nodes: &world}))
+	control := must[*Control](t)(startControl(controlConfig{Dir: dir, Bitcoin: &world, Ethereum: &world, Prices: &world, Network: askedNetwork{&Network{}, &world}}))
 	client := must[*ControlClient](t)(DialControl(dir))
 
 	const to = "0x00000000000000000000000000000000000000AA"
-	for _, req := range []FaucetRequest{{"BTC", "bcrt1x", "1.5"}, {"ETH", to, "0.000000000000000001"}, {"USDT", to, "20000"}} {
+	for _, req := range []FaucetRequest{{"BTC", "bcrt1x", "1.5"}, {"ETH", to, "0.000000000000000001"}, {"USDT", to, "20000"}, {"SOL", "sol1", "2"}} {
 		if txid := must[string](t)(client.Faucet(ctx, req)); txid == "" {
 			t.Errorf("%v: no transaction id", req)
 		}
 	}
 	if err := client.SetPrice(ctx, "BTC", "48000"); err != nil {
+		t.Error(err)
+	}
+	if err := client.SetMembersPrice(ctx, "BTC", "100"); err != nil {
 		t.Error(err)
 	}
 	if height := must[int64](t)(client.Mine(ctx, 3)); height != 103 {
@@ -143,7 +161,7 @@ func TestControlFromAnotherTerminal(t *testing.T) {
 	if err := client.StartNode(ctx, "node-2"); err == nil || err.Error() != "node-2 runs" {
 		t.Errorf("the refusal did not come through: %v", err)
 	}
-	want := "BTC bcrt1x 150000000,ETH " + to + " 1,USDT " + to + " 20000000000,price BTC 48000,end node-2 true"
+	want := "BTC bcrt1x 150000000,ETH " + to + " 1,USDT " + to + " 20000000000,SOL sol1 2000000000,price BTC 48000,members' price BTC 100,end node-2 true"
 	if got := strings.Join(world.calls, ","); got != want {
 		t.Errorf("asked for\n%s\nwant\n%s", got, want)
 	}
@@ -152,7 +170,7 @@ func TestControlFromAnotherTerminal(t *testing.T) {
 	for _, req := range []FaucetRequest{
 		{"BTC", "bcrt1x", "0"}, {"BTC", "bcrt1x", "-1"}, {"BTC", "bcrt1x", "1.123456789"}, {"BTC", "bcrt1x", ""},
 		{"BTC", "bcrt1x", "99999999999999999999"}, {"USDT", to, "1.1234567"}, {"USDT", "0xAA", "1"}, {"ETH", "bcrt1x", "1"},
-		{"DOGE", to, "1"}, {"USDT", to, strings.Repeat("9", 40)},
+		{"DOGE", to, "1"}, {"eth.base", to, "1"}, {"USDT", to, strings.Repeat("9", 40)},
 	} {
 		if _, err := client.Faucet(ctx, req); err == nil {
 			t.Errorf("%v was granted", req)

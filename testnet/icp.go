@@ -63,13 +63,8 @@ func (i *ICP) tick(ctx context.Context) (err error) {
 func (i *ICP) RootKey() []byte { return i.node.RootKey() }
 
 // Fund mints base units to an account. token names the ledger's canister, or is empty for ICP.
-func (i *ICP) Fund(token, account string, units uint64) error {
-	_, err := i.send(token, account, units)
-	return err
-}
-
-// send is like Fund, but returns the transfer's ID, which consists of the ledger and the block index.
-func (i *ICP) send(token, account string, units uint64) (id string, err error) {
+// It returns the transfer's ID, which consists of the ledger and the block index.
+func (i *ICP) Fund(token, account string, units uint64) (id string, err error) {
 	token = cmp.Or(token, icpnode.ICP)
 	block, err := i.node.Fund(token, account, units)
 	if err != nil {

@@ -24,7 +24,7 @@ func TestICP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Fund("", to, 5); err != nil {
+		if _, err := n.Fund("", to, 5); err != nil {
 			t.Fatal(err)
 		}
 		c, err := icp.New(icp.Config{
@@ -66,7 +66,7 @@ func TestFaucetNamesAnICPTransfer(t *testing.T) {
 		}
 	}()
 	to := address.ICPAccountOf([]byte{1, 2, 3}, [32]byte{}).ID
-	control := &Control{cfg: ControlConfig{Further: &Network{ICP: n}}}
+	control := &Control{cfg: controlConfig{Network: &Network{ICP: n}}}
 	sent, err := control.faucet(ctx, FaucetRequest{Asset: "ICP", Address: to, Amount: "1"})
 	if err != nil {
 		t.Fatal(err)

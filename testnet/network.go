@@ -196,7 +196,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 			return nil, fmt.Errorf("join the nodes' networks: %w", err)
 		}
 	}
-	if n.control, err = StartControl(ControlConfig{Dir: n.Dir, Bitcoin: n.Bitcoin, Ethereum: n.Ethereum, Further: n, Prices: n.Prices, Nodes: n}); err != nil {
+	if n.control, err = startControl(controlConfig{Dir: n.Dir, Bitcoin: n.Bitcoin, Ethereum: n.Ethereum, Prices: n.Prices, Network: n}); err != nil {
 		return nil, err
 	}
 	if fresh {

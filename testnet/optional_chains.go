@@ -171,31 +171,26 @@ func (n *Network) fundSolana(ctx context.Context, to string) error {
 	if lamports == 0 { // The chain was added by a vote.
 		lamports = solanaFloat
 	}
-	if err := n.Solana.Fund(ctx, "", to, lamports); err != nil {
+	if _, err := n.Solana.Fund(ctx, "", to, lamports); err != nil {
 		return err
 	}
 	return os.WriteFile(mark, nil, 0o600)
 }
 
-// Fund sends an asset of an optional chain: SOL, USDC, ICP or LTC.
-func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) error {
-	_, err := n.send(ctx, asset, to, units)
-	return err
-}
-
-// send is like Fund, but returns the ID by which the transfer can be looked up.
-func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id string, err error) {
+// Fund sends an asset of an optional chain: SOL, USDC, ICP or LTC. It returns the ID by which the transfer can be
+// looked up.
+func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) (id string, err error) {
 	switch {
 	case asset == "ICP" && n.ICP != nil:
-		return n.ICP.send("", to, units)
+		return n.ICP.Fund("", to, units)
 	case asset == "LTC" && n.Litecoin != nil:
 		return n.Litecoin.Fund(ctx, to, units)
 	case asset == "SOL" && n.Solana != nil:
-		return n.Solana.send(ctx, "", to, units)
+		return n.Solana.Fund(ctx, "", to, units)
 	case asset == "USDC" && n.ICP != nil && onICP(to):
-		return n.ICP.send(icpnode.USDC, to, units)
+		return n.ICP.Fund(icpnode.USDC, to, units)
 	case asset == "USDC" && n.Solana != nil:
-		return n.Solana.send(ctx, n.Solana.Mint, to, units)
+		return n.Solana.Fund(ctx, n.Solana.Mint, to, units)
 	}
 	return "", errors.New("this network has no " + asset + ": its chains were fixed when it was created")
 }

@@ -48,13 +48,8 @@ func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 }
 
 // Fund sends lamports, or base units of the token if mint is set, and waits until a block includes the transfer.
-func (s *Solana) Fund(ctx context.Context, mint, to string, units uint64) error {
-	_, err := s.send(ctx, mint, to, units)
-	return err
-}
-
-// send is like Fund, but returns the transaction's signature.
-func (s *Solana) send(ctx context.Context, mint, to string, units uint64) (id string, err error) {
+// It returns the transaction's signature.
+func (s *Solana) Fund(ctx context.Context, mint, to string, units uint64) (id string, err error) {
 	method := "requestAirdrop"
 	if mint != "" {
 		method = "faucet_token"

@@ -26,7 +26,7 @@ func TestSolana(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, mint := range []string{"", n.Mint} {
-			if err := n.Fund(t.Context(), mint, to, 1_000_000_000); err != nil {
+			if _, err := n.Fund(t.Context(), mint, to, 1_000_000_000); err != nil {
 				t.Error(err)
 			}
 		}

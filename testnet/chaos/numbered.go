@@ -63,7 +63,7 @@ func (r *chaosRun) bring(ctx context.Context, bs []*bringer) error {
 			return err
 		}
 		b.payer, b.at = p, at
-		if err := r.net.Fund(ctx, a.Symbol, b.at, uint64(b.brings)); err != nil {
+		if _, err := r.net.Fund(ctx, a.Symbol, b.at, uint64(b.brings)); err != nil {
 			return err
 		}
 	}

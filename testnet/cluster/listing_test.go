@@ -77,7 +77,7 @@ func (c *change) takesICP() (lent func()) {
 		}
 		return to != ""
 	})
-	if err := icp.Fund("", to, 1_000_00000000); err != nil {
+	if _, err := icp.Fund("", to, 1_000_00000000); err != nil {
 		t.Fatal(err)
 	}
 	c.until("ICP are collateral", func() bool {

@@ -39,7 +39,7 @@ type Network struct {
 	SolanaUSDC string            // the mint
 	ICPBalance func(account string) (uint64, error)
 
-	Fund      func(ctx context.Context, symbol, to string, units uint64) error // sends SOL, USDC or ICP
+	Fund      func(ctx context.Context, symbol, to string, units uint64) (string, error) // sends SOL, USDC or ICP
 	StartNode func(ctx context.Context, i int, as ...string) error
 	WaitReady func(context.Context) error // returns when every node accepts requests
 	Recover   func(context.Context) error // recovers the stopped nodes from their backups and journals, and starts them

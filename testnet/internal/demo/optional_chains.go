@@ -85,7 +85,8 @@ func (d *demo) fund(ctx context.Context, p *person, pool string, units uint64) e
 		_, err := d.Ethereum.FundETH(ctx, common.HexToAddress(at), new(big.Int).SetUint64(units))
 		return err
 	}
-	return d.Fund(ctx, a.Symbol, at, units)
+	_, err = d.Fund(ctx, a.Symbol, at, units)
+	return err
 }
 
 // terms previews and submits a borrow request, and checks that the account then has the previewed LTV and liquidation
