@@ -168,10 +168,10 @@ var libraries = []struct {
 }{
 	{"github.com/hashicorp/raft", []string{"consensus", "consensus/malice", "consensus/raftbench", "consensus/raftlog", "node/p2p"}, []string{"consensus/internal/accidents"}, "the engine below the log can change only while nobody else sees its types (spec: consensus §11)"},
 	{"github.com/libp2p/go-libp2p", []string{"node/p2p"}, nil, "one host, one allow-list"},
-	{"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen", []string{"tss", "tss/preparams", "tss/tsstest", "node", "testnet/internal/bench"}, nil, "pre-parameters pass from their maker to the keystore through the node, and through the benchmark"},
+	{"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen", []string{"tss", "tss/preparams", "tss/tsstest", "node", "testnet/bench"}, nil, "pre-parameters pass from their maker to the keystore through the node, and through the benchmark"},
 	{"github.com/bnb-chain/tss-lib", []string{"tss", "tss/preparams", "tss/tsstest"}, nil, "nothing reaches the library around the guard"},
 	{"github.com/dgraph-io/badger", []string{"consensus/raftlog", "tss/keystore"}, []string{"consensus"}, "two stores with two promises about the disk"},
-	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode", "testnet/internal/bench", "testnet/internal/demo", "testnet/rollup"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
+	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/bench", "testnet/chaos", "testnet/demo", "testnet/ethnode", "testnet/rollup"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
 	{"filippo.io/age", []string{"node", "node/datadir/datadirtest", "node/config", "node/internal/keeping", "node/keybackup", "cmd/coffer/internal/operation", "testnet"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},

@@ -15,15 +15,14 @@ import (
 	"filippo.io/age"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/node/datadir"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // backupKeyFile decrypts the backups of every node.
 const backupKeyFile = "backup.key"
 
-func (n *Network) backupDir(i int) string { return filepath.Join(n.Dir, "backups", NodeName(i)) }
+func (n *Network) backupDir(i int) string { return filepath.Join(n.Dir, "backups", host.NodeName(i)) }
 
 // configureBackups gives each stopped node automatic backups, and a journal unless it has one.
 func (n *Network) configureBackups(nodes int) error {
@@ -32,13 +31,13 @@ func (n *Network) configureBackups(nodes int) error {
 		return err
 	}
 	for i := range nodes {
-		c, err := config.Load(n.nodeDir(i))
+		c, err := node.LoadConfig(n.NodeDir(i))
 		if err != nil {
 			return err
 		}
 		c.BackupTo.Folder, c.BackupTo.Recipients = n.backupDir(i), []string{key.Recipient().String()}
 		if c.BackupTo.Journal == "" {
-			c.BackupTo.Journal = filepath.Join(n.Dir, "journals", NodeName(i))
+			c.BackupTo.Journal = filepath.Join(n.Dir, "journals", host.NodeName(i))
 			err = os.MkdirAll(c.BackupTo.Journal, 0o700)
 		}
 		if err := errors.Join(err, os.MkdirAll(c.BackupTo.Folder, 0o700), c.Save()); err != nil {
@@ -84,15 +83,15 @@ func (n *Network) Recover(ctx context.Context, flags map[int][]string) error {
 }
 
 func (n *Network) recoverNode(ctx context.Context, i int, flags []string) error {
-	args := slices.Concat([]string{"node", "recover", "--dir", n.nodeDir(i), "--passphrase-file", filepath.Join(n.Dir, passphraseFile), "--yes"}, flags)
-	if _, err := datadir.LoadGenesis(n.nodeDir(i)); err != nil {
+	args := slices.Concat([]string{"node", "recover", "--dir", n.NodeDir(i), "--passphrase-file", n.PassphraseFile(), "--yes"}, flags)
+	if _, err := node.LoadGenesis(n.NodeDir(i)); err != nil {
 		backups, _ := fs.Glob(os.DirFS(n.backupDir(i)), "*.backup") // The pattern is valid, and the names sort by time.
 		if len(backups) == 0 {
-			return fmt.Errorf("%s has no backup in %s", NodeName(i), n.backupDir(i))
+			return fmt.Errorf("%s has no backup in %s", host.NodeName(i), n.backupDir(i))
 		}
 		args = append(args, "--from", filepath.Join(n.backupDir(i), slices.Max(backups)), "--identity-file", filepath.Join(n.Dir, backupKeyFile))
 	}
-	log, err := os.OpenFile(filepath.Join(n.Dir, "logs", NodeName(i)+"-recover.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	log, err := os.OpenFile(filepath.Join(n.Dir, "logs", host.NodeName(i)+"-recover.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,7 @@ func (n *Network) recoverNode(ctx context.Context, i int, flags []string) error 
 	runtime.LockOSThread() // The child is killed when the thread that started it ends.
 	defer runtime.UnlockOSThread()
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("recover %s: %w; log: %s", NodeName(i), errors.Join(ctx.Err(), err), log.Name())
+		return fmt.Errorf("recover %s: %w; log: %s", host.NodeName(i), errors.Join(ctx.Err(), err), log.Name())
 	}
 	return nil
 }

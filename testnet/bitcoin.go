@@ -15,6 +15,9 @@ import (
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/chaincfg"
 	"github.com/btcsuite/btcd/txscript"
+
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 const (
@@ -38,14 +41,14 @@ type BitcoinConfig struct {
 	PeerPort int
 	Every    time.Duration // time between blocks; 0: only Mine makes blocks
 	Log      *slog.Logger
-	Progress Progress // of giving the node its blocks back
+	Progress host.Progress // of giving the node its blocks back
 }
 
 // Bitcoin is the running node, its miner and its faucet.
 type Bitcoin struct {
-	*Proc
+	*host.Proc
 	cfg    BitcoinConfig
-	rpc    BitcoinRPC
+	rpc    chainrpc.Bitcoin
 	cancel context.CancelFunc
 	miner  sync.WaitGroup
 
@@ -63,7 +66,7 @@ func StartBitcoin(ctx context.Context, cfg BitcoinConfig) (*Bitcoin, error) {
 	}
 	cfg.Dir = dir
 	if cfg.Progress == nil {
-		cfg.Progress = NoProgress
+		cfg.Progress = host.NoProgress
 	}
 	keys, err := loadFaucetKeys(cfg.Dir)
 	if err != nil {
@@ -73,8 +76,8 @@ func StartBitcoin(ctx context.Context, cfg BitcoinConfig) (*Bitcoin, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start bitcoin: %w", err)
 	}
-	b := &Bitcoin{cfg: cfg, coins: coins, rpc: BitcoinRPC{
-		URL: "http://" + Loopback(cfg.RPCPort), User: bitcoinRPCUser, Password: hex.EncodeToString(keys.BitcoinRPCPassword),
+	b := &Bitcoin{cfg: cfg, coins: coins, rpc: chainrpc.Bitcoin{
+		URL: "http://" + host.Loopback(cfg.RPCPort), User: bitcoinRPCUser, Password: hex.EncodeToString(keys.BitcoinRPCPassword),
 	}}
 	b.blocks, err = openBlockFile(filepath.Join(cfg.Dir, "bitcoin", "blocks"), *chaincfg.RegressionNetParams.GenesisHash)
 	if err != nil {
@@ -97,7 +100,7 @@ func (b *Bitcoin) start(ctx context.Context, miningAddress btcutil.Address) (err
 	if err := writeFile(path, []byte(b.settings(miningAddress))); err != nil {
 		return fmt.Errorf("start bitcoin: %w", err)
 	}
-	b.Proc, err = StartProc(ctx, ProcConfig{
+	b.Proc, err = host.StartProc(ctx, host.ProcConfig{
 		Name: "bitcoin", Path: b.cfg.BTCD, Dir: b.cfg.Dir, Args: []string{"--configfile=" + path},
 		Ready: func(ctx context.Context) error { _, err := b.rpc.Height(ctx); return err },
 	})
@@ -118,8 +121,8 @@ func (b *Bitcoin) settings(miningAddress btcutil.Address) string {
 		"notls=1", // loopback only; btcd allows it nowhere else
 		"rpcuser=" + b.rpc.User,
 		"rpcpass=" + b.rpc.Password,
-		"rpclisten=" + Loopback(b.cfg.RPCPort),
-		"listen=" + Loopback(b.cfg.PeerPort),
+		"rpclisten=" + host.Loopback(b.cfg.RPCPort),
+		"listen=" + host.Loopback(b.cfg.PeerPort),
 		"datadir=" + filepath.Join(dir, "data"),
 		"logdir=" + filepath.Join(dir, "log"),
 		"miningaddr=" + miningAddress.EncodeAddress(),
@@ -148,7 +151,7 @@ func (b *Bitcoin) prepare(ctx context.Context) error {
 }
 
 // mineEvery mines one block per interval until ctx or the node ends.
-func mineEvery(ctx context.Context, node *Proc, every time.Duration, log *slog.Logger, mine func(context.Context, int) (int64, error)) {
+func mineEvery(ctx context.Context, node *host.Proc, every time.Duration, log *slog.Logger, mine func(context.Context, int) (int64, error)) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
@@ -174,7 +177,7 @@ func checkBlockCount(n int) error {
 }
 
 // RPC is the node's JSON-RPC address and credentials.
-func (b *Bitcoin) RPC() BitcoinRPC { return b.rpc }
+func (b *Bitcoin) RPC() chainrpc.Bitcoin { return b.rpc }
 
 // Mine makes n blocks at once and returns the new height.
 func (b *Bitcoin) Mine(ctx context.Context, n int) (height int64, err error) {
@@ -211,7 +214,7 @@ func (b *Bitcoin) Fund(ctx context.Context, address string, sats int64) (txid st
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	txid, err = b.send(ctx, script, sats)
-	var refused *BitcoinError
+	var refused *chainrpc.Error
 	if errors.As(err, &refused) || errors.Is(err, errFaucetEmpty) {
 		if err = b.coins.rescan(ctx, b.blocks, b.rpc); err == nil {
 			txid, err = b.send(ctx, script, sats)

@@ -13,6 +13,9 @@ import (
 
 	"github.com/btcsuite/btcd/chaincfg/chainhash"
 	"github.com/btcsuite/btcd/wire"
+
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 const (
@@ -136,12 +139,12 @@ func (b *blockFile) append(block *wire.MsgBlock) error {
 }
 
 // restore gives the node the blocks it does not have.
-func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progress) (err error) {
+func (b *blockFile) restore(ctx context.Context, rpc chainrpc.Bitcoin, progress host.Progress) (err error) {
 	have, err := rpc.Height(ctx)
 	if err != nil || have >= b.height() {
 		return err
 	}
-	task := progress.Begin("Restoring Bitcoin blocks", Size{Total: b.height() - have})
+	task := progress.Begin("Restoring Bitcoin blocks", host.Size{Total: b.height() - have})
 	defer func() { task.End(err) }()
 	for height := have + 1; height <= b.height(); height++ {
 		block, _, err := b.read(height)
@@ -156,7 +159,7 @@ func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progre
 	return nil
 }
 
-func submitBlock(ctx context.Context, r BitcoinRPC, block *wire.MsgBlock) error {
+func submitBlock(ctx context.Context, r chainrpc.Bitcoin, block *wire.MsgBlock) error {
 	var raw bytes.Buffer
 	if err := block.Serialize(&raw); err != nil {
 		return fmt.Errorf("encode block: %w", err)
@@ -172,7 +175,7 @@ func submitBlock(ctx context.Context, r BitcoinRPC, block *wire.MsgBlock) error 
 }
 
 // sync makes the file the node's chain: blocks that a reorganization removed go, new ones come.
-func (b *blockFile) sync(ctx context.Context, rpc BitcoinRPC) error {
+func (b *blockFile) sync(ctx context.Context, rpc chainrpc.Bitcoin) error {
 	before := b.hash(b.height())
 	for range syncRounds {
 		again, err := b.syncOnce(ctx, rpc)
@@ -193,7 +196,7 @@ func (b *blockFile) sync(ctx context.Context, rpc BitcoinRPC) error {
 	return fmt.Errorf("the bitcoin chain was reorganized %d times while it was read", syncRounds)
 }
 
-func (b *blockFile) syncOnce(ctx context.Context, rpc BitcoinRPC) (again bool, err error) {
+func (b *blockFile) syncOnce(ctx context.Context, rpc chainrpc.Bitcoin) (again bool, err error) {
 	height, err := rpc.Height(ctx)
 	if err != nil {
 		return false, err

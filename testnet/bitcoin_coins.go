@@ -16,6 +16,8 @@ import (
 	"github.com/btcsuite/btcd/chaincfg/chainhash"
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
+
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 const (
@@ -95,7 +97,7 @@ func (c *coins) sync(blocks *blockFile) error {
 
 // rescan reads everything again, blocks and mempool: what we built on may be gone after a reorganization or a
 // restart of the node.
-func (c *coins) rescan(ctx context.Context, blocks *blockFile, rpc BitcoinRPC) error {
+func (c *coins) rescan(ctx context.Context, blocks *blockFile, rpc chainrpc.Bitcoin) error {
 	c.forget(blocks.genesis)
 	if err := c.sync(blocks); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/btcsuite/btcd/wire"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -27,7 +27,7 @@ func testContext(t *testing.T) context.Context {
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	port, err := PickPort(PortWish{Purpose: "a test"})
+	port, err := host.PickPort(host.PortWish{Purpose: "a test"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func must[T any](t *testing.T) func(T, error) T {
 	}
 }
 
-func gone(t *testing.T, p *Proc) {
+func gone(t *testing.T, p *host.Proc) {
 	t.Helper()
 	// What a child left behind is killed at once but reaped by init, in its own time.
 	await(t, testContext(t), p.Name()+" leaves no process behind", func() bool {
@@ -54,7 +54,7 @@ func gone(t *testing.T, p *Proc) {
 
 func startBitcoin(t *testing.T, ctx context.Context, dir string) *Bitcoin {
 	t.Helper()
-	btcd := must[string](t)(FindBTCD(ctx, NoProgress))
+	btcd := must[string](t)(FindBTCD(ctx, host.NoProgress))
 	b := must[*Bitcoin](t)(StartBitcoin(ctx, BitcoinConfig{
 		Dir: dir, BTCD: btcd, RPCPort: freePort(t), PeerPort: freePort(t), Log: slog.New(slog.DiscardHandler),
 	}))
@@ -167,7 +167,7 @@ func TestBitcoinFaucetMinesFundsAndResumes(t *testing.T) {
 func TestBitcoinMinesByTheClockAndReportsItsDeath(t *testing.T) {
 	ctx, dir := testContext(t), t.TempDir()
 	b := must[*Bitcoin](t)(StartBitcoin(ctx, BitcoinConfig{
-		Dir: dir, BTCD: must[string](t)(FindBTCD(ctx, NoProgress)), RPCPort: freePort(t), PeerPort: freePort(t),
+		Dir: dir, BTCD: must[string](t)(FindBTCD(ctx, host.NoProgress)), RPCPort: freePort(t), PeerPort: freePort(t),
 		Every: 20 * time.Millisecond, Log: slog.New(slog.DiscardHandler),
 	}))
 	t.Cleanup(func() { _ = b.Stop(context.Background()) })
@@ -178,7 +178,7 @@ func TestBitcoinMinesByTheClockAndReportsItsDeath(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-b.Done()
-	var died *DiedError
+	var died *host.DiedError
 	if !errors.As(b.Err(), &died) || died.Name != "bitcoin" || died.Status != "signal: killed" {
 		t.Errorf("after a kill -9: %v", b.Err())
 	}
@@ -194,7 +194,7 @@ func await(t *testing.T, ctx context.Context, what string, happened func() bool)
 func startEthereum(t *testing.T, ctx context.Context, dir string) *Ethereum {
 	t.Helper()
 	e := must[*Ethereum](t)(StartEthereum(ctx, EthereumConfig{
-		Dir: dir, Program: must[string](t)(FindEthNode(ctx, NoProgress)), Port: freePort(t), Every: 20 * time.Millisecond,
+		Dir: dir, Program: must[string](t)(FindEthNode(ctx, host.NoProgress)), Port: freePort(t), Every: 20 * time.Millisecond,
 	}))
 	t.Cleanup(func() {
 		e.Kill()
@@ -266,7 +266,7 @@ func TestEthereumFaucetFundsAndResumes(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-e.Done()
-	var died *DiedError
+	var died *host.DiedError
 	if !errors.As(e.Err(), &died) {
 		t.Errorf("after a kill -9: %v", e.Err())
 	}
@@ -292,7 +292,7 @@ func checkToken(t *testing.T, ctx context.Context, e *Ethereum) {
 	t.Helper()
 	to := common.HexToAddress("0x1234")
 	call := must[[]byte](t)(e.abi.Pack("transfer", to, big.NewInt(7)))
-	answer, err := e.Client().CallContract(ctx, ethereum.CallMsg{From: e.Faucet(), To: &e.token, Data: call}, nil)
+	answer, err := e.Client().CallContract(ctx, ethereum.CallMsg{From: e.faucet, To: &e.token, Data: call}, nil)
 	if err != nil || len(answer) != 0 {
 		t.Errorf("transfer answers %x, %v; USDT's answers nothing", answer, err)
 	}
@@ -301,7 +301,7 @@ func checkToken(t *testing.T, ctx context.Context, e *Ethereum) {
 		t.Error("a stranger could mint")
 	}
 	// 650,000 under the fork before Amsterdam.
-	gas, err := e.Client().EstimateGas(ctx, ethereum.CallMsg{From: e.Faucet(), Data: common.FromHex(strings.TrimSpace(tokenCode))})
+	gas, err := e.Client().EstimateGas(ctx, ethereum.CallMsg{From: e.faucet, Data: common.FromHex(strings.TrimSpace(tokenCode))})
 	if err != nil || gas < 2_000_000 || gas > tokenDeployGas {
 		t.Errorf("deploying the token takes %d gas, %v: not by the rules of Amsterdam", gas, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // btcd has its own module, because tss-lib holds Coffer's at btcd 0.24, whose regtest rejects segwit for its first 450
@@ -38,7 +38,7 @@ var (
 )
 
 // FindBTCD returns the path of the Bitcoin node's program. $BTCD overrides it.
-func FindBTCD(ctx context.Context, progress Progress) (string, error) {
+func FindBTCD(ctx context.Context, progress host.Progress) (string, error) {
 	if path := os.Getenv("BTCD"); path != "" {
 		path, err := exec.LookPath(path)
 		if err != nil {
@@ -50,6 +50,6 @@ func FindBTCD(ctx context.Context, progress Progress) (string, error) {
 }
 
 // FindEthNode returns the path of the Ethereum node's program.
-func FindEthNode(ctx context.Context, progress Progress) (string, error) {
+func FindEthNode(ctx context.Context, progress host.Progress) (string, error) {
 	return ethereumNode.Find(ctx, progress)
 }

@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 func TestChainNodesAreFound(t *testing.T) {
 	refused := func(t *testing.T, want string) {
 		t.Helper()
-		_, err := FindBTCD(t.Context(), NoProgress)
+		_, err := FindBTCD(t.Context(), host.NoProgress)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v, want one line with %q", err, want)
 		}
@@ -31,7 +33,7 @@ func TestChainNodesAreFound(t *testing.T) {
 		if err := os.WriteFile(want, nil, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := FindEthNode(t.Context(), NoProgress); err != nil || got != want {
+		if got, err := FindEthNode(t.Context(), host.NoProgress); err != nil || got != want {
 			t.Errorf("%s, %v, want %s", got, err, want)
 		}
 	})
@@ -41,8 +43,8 @@ func TestChainNodesAreFound(t *testing.T) {
 func TestChainNodesAreBuiltAnywhere(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, find := range []func() (string, error){
-		func() (string, error) { return FindBTCD(t.Context(), NoProgress) },
-		func() (string, error) { return FindEthNode(t.Context(), NoProgress) },
+		func() (string, error) { return FindBTCD(t.Context(), host.NoProgress) },
+		func() (string, error) { return FindEthNode(t.Context(), host.NoProgress) },
 	} {
 		path, err := find()
 		if err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 const (
@@ -33,11 +34,11 @@ type EscrowGuardian struct {
 	Name string // of its directory and its log
 	Key  string // x-only, in hex
 
-	proc atomic.Pointer[Proc]
+	proc atomic.Pointer[host.Proc]
 }
 
 // Proc returns the guardian's latest process, or nil if it has never been started.
-func (g *EscrowGuardian) Proc() *Proc { return g.proc.Load() }
+func (g *EscrowGuardian) Proc() *host.Proc { return g.proc.Load() }
 
 func escrowGuardianName(i int) string { return "escrow-guardian-" + strconv.Itoa(i+1) }
 
@@ -113,10 +114,10 @@ func (n *Network) startEscrowGuardians(ctx context.Context) error {
 func (n *Network) configureGuardian(dir string) error {
 	rpc := n.Bitcoin.RPC()
 	s := guardian.Settings{
-		Genesis: n.Genesis.Hash(), Bitcoin: rpc.URL, Cookie: filepath.Join(dir, "bitcoin.cookie"), Venues: venueURLs(n.GuardianPrices.URL()),
+		Genesis: n.Genesis.Hash(), Bitcoin: rpc.URL, Cookie: filepath.Join(dir, "bitcoin.cookie"), Venues: VenueURLs(n.GuardianPrices.URL()),
 		Patience: guardian.Duration(guardianPatience), Networks: map[string]string{},
 	}
-	for chain, url := range n.chainURLs() {
+	for chain, url := range n.ChainURLs() {
 		if address.IsFurtherNetwork(chain) {
 			s.Networks[chain] = url
 		} else {
@@ -145,7 +146,7 @@ func (n *Network) configureGuardian(dir string) error {
 
 func (n *Network) startGuardian(ctx context.Context, g *EscrowGuardian) error {
 	args := []string{"guardian", "watch", "--cosign", "--every", guardianEvery.String(), "--dir", filepath.Join(n.Dir, g.Name)}
-	p, err := StartProc(ctx, ProcConfig{Name: g.Name, Path: n.Self, Dir: n.Dir, Args: args})
+	p, err := host.StartProc(ctx, host.ProcConfig{Name: g.Name, Path: n.Self, Dir: n.Dir, Args: args})
 	if err == nil {
 		g.proc.Store(p)
 	}

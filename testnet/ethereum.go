@@ -21,7 +21,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // TokenABI is the interface of the test token, whose source is in token/.
@@ -64,7 +64,7 @@ type EthereumConfig struct {
 
 // Ethereum is the running node, its faucet and the test token. Its methods may be called concurrently.
 type Ethereum struct {
-	*Proc
+	*host.Proc
 	chain  evmChain
 	url    string
 	client *ethclient.Client
@@ -96,7 +96,7 @@ func startEVM(ctx context.Context, cfg EthereumConfig, chain evmChain) (*Ethereu
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", chain.name, err)
 	}
-	e.Proc, err = StartProc(ctx, ProcConfig{
+	e.Proc, err = host.StartProc(ctx, host.ProcConfig{
 		Name: chain.name, Path: cfg.Program, Dir: cfg.Dir, Ready: e.ready,
 		Args: []string{
 			"--datadir", filepath.Join(cfg.Dir, chain.name), "--port", strconv.Itoa(cfg.Port),
@@ -133,7 +133,7 @@ func newEthereum(cfg *EthereumConfig, chain evmChain) (*Ethereum, error) {
 		return nil, fmt.Errorf("test token's ABI: %w", err)
 	}
 	e := &Ethereum{
-		url: "http://" + Loopback(cfg.Port), key: key, faucet: crypto.PubkeyToAddress(key.PublicKey),
+		url: "http://" + host.Loopback(cfg.Port), key: key, faucet: crypto.PubkeyToAddress(key.PublicKey),
 		chain: chain, abi: token, signer: types.LatestSignerForChainID(new(big.Int).SetUint64(chain.id)),
 	}
 	// The first transaction of the faucet deploys the token, so its address needs no record.
@@ -181,9 +181,6 @@ func (e *Ethereum) Client() *ethclient.Client { return e.client }
 
 // Token is the address of the test USDT.
 func (e *Ethereum) Token() common.Address { return e.token }
-
-// Faucet is the address that funds come from.
-func (e *Ethereum) Faucet() common.Address { return e.faucet }
 
 // FundETH pays wei from the faucet and waits until a block has it.
 func (e *Ethereum) FundETH(ctx context.Context, to common.Address, wei *big.Int) (common.Hash, error) {

@@ -7,10 +7,13 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/testnet/internal/demo"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
+
+// TheftCoverBps is the cover limit of a network with guardians, as in the model genesis.
+const TheftCoverBps = 12_500
 
 // Network parameters that differ from the defaults (docs/reference/testnet.md).
 const (
@@ -44,7 +47,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	p.AllowNoFaultTolerance = o.NoFaultTolerance
 	p.TargetHF = fixed.MustParse("1100000000000000000") // 1.1, as in the model genesis, which gives the reason
 	if p.Guardians = o.Guardians; len(p.Guardians) > 0 {
-		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), demo.TheftCoverBps
+		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), TheftCoverBps
 	}
 	shortenDelays(&p)
 	extendTries(&p, e.N())
@@ -106,10 +109,10 @@ func pool(asset string, base, opt, s1, s2, rf, ltv, lt uint64) ledger.PoolParam 
 }
 
 // nodeConfig is what differs from node to node.
-func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pricesURL string) config.Config {
-	c := config.Config{
-		Dir: dir, Listen: peerAddr(host.LoopbackIP, peer), API: Loopback(api), Operator: Loopback(operator),
-		Chains: []config.ChainConfig{
+func nodeConfig(dir string, peer, api, operator int, btc chainrpc.Bitcoin, ethURL, pricesURL string) node.Config {
+	c := node.Config{
+		Dir: dir, Listen: peerAddr(host.LoopbackIP, peer), API: host.Loopback(api), Operator: host.Loopback(operator),
+		Chains: []node.ChainConfig{
 			{Name: ledger.Bitcoin, URL: btc.URL, User: btc.User, Password: btc.Password},
 			{Name: ledger.Ethereum, URL: ethURL},
 		},
@@ -123,11 +126,12 @@ func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pri
 		// is slow is not refused.
 		Disk: config.DiskLimits{LowMiB: 2, FullMiB: 1, SyncP99: config.Duration(5 * time.Second)},
 	}
-	c.Prices = venueURLs(pricesURL)
+	c.Prices = VenueURLs(pricesURL)
 	return c
 }
 
-func venueURLs(pricesURL string) (urls []string) {
+// VenueURLs returns the addresses of a price feed's venues, as a configuration lists them.
+func VenueURLs(pricesURL string) (urls []string) {
 	for _, v := range Venues() {
 		urls = append(urls, pricesURL+"/venue/"+v+"/{asset}")
 	}

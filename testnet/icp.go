@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/icpnode"
-	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 const (

@@ -18,8 +18,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // LitecoinCAIP2 is the ID of Litecoin's regtest.
@@ -53,8 +54,8 @@ type LitecoinConfig struct {
 
 // Litecoin is a running litecoind with its miner and its faucet.
 type Litecoin struct {
-	*Proc
-	rpc    BitcoinRPC
+	*host.Proc
+	rpc    chainrpc.Bitcoin
 	cancel context.CancelFunc
 	miner  sync.WaitGroup
 	mining sync.Mutex // Concurrent calls would mine competing blocks.
@@ -71,12 +72,12 @@ func StartLitecoin(ctx context.Context, cfg LitecoinConfig) (*Litecoin, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start litecoin: %w", err)
 	}
-	l := &Litecoin{rpc: BitcoinRPC{URL: "http://" + Loopback(cfg.Port), User: bitcoinRPCUser, Password: hex.EncodeToString(keys.BitcoinRPCPassword)}}
+	l := &Litecoin{rpc: chainrpc.Bitcoin{URL: "http://" + host.Loopback(cfg.Port), User: bitcoinRPCUser, Password: hex.EncodeToString(keys.BitcoinRPCPassword)}}
 	data := filepath.Join(dir, "litecoin")
 	if err := writeFile(filepath.Join(data, "litecoin.conf"), []byte(l.settings(cfg.Port))); err != nil {
 		return nil, fmt.Errorf("start litecoin: %w", err)
 	}
-	l.Proc, err = StartProc(ctx, ProcConfig{
+	l.Proc, err = host.StartProc(ctx, host.ProcConfig{
 		Name: "litecoin", Path: cfg.Program, Dir: dir, Args: []string{"-datadir=" + data},
 		Ready: func(ctx context.Context) error { _, err := l.rpc.Height(ctx); return err },
 	})
@@ -147,7 +148,7 @@ func (l *Litecoin) approachMWEB(ctx context.Context, height int64) error {
 }
 
 // RPC returns the node's JSON-RPC address and credentials.
-func (l *Litecoin) RPC() BitcoinRPC { return l.rpc }
+func (l *Litecoin) RPC() chainrpc.Bitcoin { return l.rpc }
 
 // Endpoint returns the entry for this node in a member's configuration.
 func (l *Litecoin) Endpoint() config.ChainConfig {
@@ -178,7 +179,7 @@ func (l *Litecoin) Fund(ctx context.Context, to string, units uint64) (txid stri
 	}
 	amount := fmt.Sprintf("%d.%08d", units/1e8, units%1e8)
 	if err := l.rpc.Call(ctx, &txid, "sendtoaddress", to, amount); err != nil {
-		if rejected, ok := errors.AsType[*BitcoinError](err); ok {
+		if rejected, ok := errors.AsType[*chainrpc.Error](err); ok {
 			err = rejected // The wrapper speaks of a Bitcoin node.
 		}
 		return "", fmt.Errorf("send %s LTC to %s: %w", amount, to, err)

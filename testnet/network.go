@@ -24,9 +24,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/node/datadir"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/web"
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -39,9 +37,9 @@ type Options struct {
 	Chains           []string // of a new directory, ledger.Bitcoin and so on; nil: all four, Solana where there is Node.js; may also name Litecoin and RollupNames
 	Self             string   // the coffer binary, from which nodes are started
 	APIPort          int      // first node's API; the others follow; 0: any
-	Guardians        []string // of a new directory: keys of who guards external bonds (MakeGuardians)
+	Guardians        []string // of a new directory: keys of who guards external bonds (demo.MakeGuardians)
 	RaftMillis       int      // heartbeat and election timeout of the nodes; 0: the testnet's own
-	Progress         Progress
+	Progress         host.Progress
 	Log              *slog.Logger
 
 	// Init makes a node's directory; nil: node.InitDrawn.
@@ -75,7 +73,7 @@ type Network struct {
 	Litecoin *Litecoin // likewise
 	Rollups  []*Rollup
 	Prices   *Prices
-	Nodes    []*NodeProc
+	Nodes    []*host.NodeProc
 	Built    time.Time // end of the build: what the demo's seconds count from
 
 	EscrowGuardians []*EscrowGuardian // see Options.Escrow
@@ -110,10 +108,7 @@ type saved struct {
 	Rollups []RollupPorts `json:"rollups,omitempty"`
 }
 
-const (
-	networkFile    = "network.json"
-	passphraseFile = "passphrase"
-)
+const networkFile = "network.json"
 
 // APIs returns the base URLs of the nodes of the testnet in dir.
 func APIs(dir string) ([]string, error) {
@@ -143,7 +138,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if n.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, err
 	}
-	if n.unlock, err = LockDir(n.Dir); err != nil {
+	if n.unlock, err = host.LockDir(n.Dir); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -175,7 +170,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err := n.makeEscrowGuardians(); err != nil {
 		return nil, err
 	}
-	task := o.Progress.Begin("Starting the chain nodes", Size{Expected: 6 * time.Second})
+	task := o.Progress.Begin("Starting the chain nodes", host.Size{Expected: 6 * time.Second})
 	err = n.startChains(ctx, programs, s)
 	task.End(err)
 	if err != nil {
@@ -204,7 +199,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 			return nil, err
 		}
 	}
-	if n.Genesis, err = datadir.LoadGenesis(n.nodeDir(0)); err != nil {
+	if n.Genesis, err = node.LoadGenesis(n.NodeDir(0)); err != nil {
 		return nil, err
 	}
 	if n.Backups {
@@ -215,7 +210,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err := n.startNodes(ctx, s); err != nil {
 		return nil, err
 	}
-	if err := n.whileProgressing(ctx, n.becomeReady); err != nil {
+	if err := n.WhileProgressing(ctx, n.becomeReady); err != nil {
 		return nil, err
 	}
 	if err := n.startEscrowGuardians(ctx); err != nil {
@@ -224,7 +219,11 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	return n, n.openDesk(ctx)
 }
 
-func (n *Network) nodeDir(i int) string { return filepath.Join(n.Dir, NodeName(i)) }
+// NodeDir returns the data directory of node i.
+func (n *Network) NodeDir(i int) string { return filepath.Join(n.Dir, host.NodeName(i)) }
+
+// PassphraseFile returns the path of the passphrase that unlocks every node's keystore.
+func (n *Network) PassphraseFile() string { return filepath.Join(n.Dir, "passphrase") }
 
 func peerAddr(ip string, port int) string { return "/ip4/" + ip + "/tcp/" + strconv.Itoa(port) }
 
@@ -256,39 +255,39 @@ func (n *Network) pickPorts() (saved, error) {
 	if n.N < 3 || n.N > 10 {
 		return s, fmt.Errorf("--nodes is %d, but a cluster must have 3 to 10 nodes", n.N)
 	}
-	pick := func(to *int, wish PortWish) error {
-		p, err := PickPort(wish)
+	pick := func(to *int, wish host.PortWish) error {
+		p, err := host.PickPort(wish)
 		*to = p
 		return err
 	}
 	s.Peers, s.APIs, s.Operators = make([]int, n.N), make([]int, n.N), make([]int, n.N)
 	errs := []error{
-		pick(&s.BitcoinRPC, PortWish{Purpose: "Bitcoin RPC"}), pick(&s.BitcoinPeer, PortWish{Purpose: "Bitcoin peers"}),
-		pick(&s.Ethereum, PortWish{Purpose: "Ethereum RPC"}), pick(&s.Prices, PortWish{Purpose: "price feed"}),
+		pick(&s.BitcoinRPC, host.PortWish{Purpose: "Bitcoin RPC"}), pick(&s.BitcoinPeer, host.PortWish{Purpose: "Bitcoin peers"}),
+		pick(&s.Ethereum, host.PortWish{Purpose: "Ethereum RPC"}), pick(&s.Prices, host.PortWish{Purpose: "price feed"}),
 	}
 	if slices.Contains(n.Chains, ledger.Solana) {
-		errs = append(errs, pick(&s.Solana, PortWish{Purpose: "Solana RPC"}))
+		errs = append(errs, pick(&s.Solana, host.PortWish{Purpose: "Solana RPC"}))
 	}
 	if slices.Contains(n.Chains, ledger.ICP) {
-		errs = append(errs, pick(&s.ICP, PortWish{Purpose: "Internet Computer"}))
+		errs = append(errs, pick(&s.ICP, host.PortWish{Purpose: "Internet Computer"}))
 	}
 	if slices.Contains(n.Chains, ledger.Litecoin) {
-		errs = append(errs, pick(&s.Litecoin, PortWish{Purpose: "Litecoin RPC"}))
+		errs = append(errs, pick(&s.Litecoin, host.PortWish{Purpose: "Litecoin RPC"}))
 	}
 	for _, name := range RollupNames() {
 		if r := (RollupPorts{Name: name}); slices.Contains(n.Chains, name) {
-			errs = append(errs, pick(&r.Node, PortWish{Purpose: "node of " + name}), pick(&r.Proxy, PortWish{Purpose: "RPC of " + name}))
+			errs = append(errs, pick(&r.Node, host.PortWish{Purpose: "node of " + name}), pick(&r.Proxy, host.PortWish{Purpose: "RPC of " + name}))
 			s.Rollups = append(s.Rollups, r)
 		}
 	}
 	for i := range n.N {
-		wish := PortWish{Purpose: "API of " + NodeName(i), Flag: "--api-port"}
+		wish := host.PortWish{Purpose: "API of " + host.NodeName(i), Flag: "--api-port"}
 		if n.APIPort != 0 {
 			wish.Number = n.APIPort + i
 		}
-		errs = append(errs, pick(&s.APIs[i], wish), pick(&s.Peers[i], PortWish{Purpose: "peers of " + NodeName(i)}),
-			pick(&s.Operators[i], PortWish{Purpose: "operator of " + NodeName(i)}))
-		s.API = append(s.API, "http://"+Loopback(s.APIs[i]))
+		errs = append(errs, pick(&s.APIs[i], wish), pick(&s.Peers[i], host.PortWish{Purpose: "peers of " + host.NodeName(i)}),
+			pick(&s.Operators[i], host.PortWish{Purpose: "operator of " + host.NodeName(i)}))
+		s.API = append(s.API, "http://"+host.Loopback(s.APIs[i]))
 	}
 	return s, errors.Join(errs...)
 }
@@ -300,7 +299,7 @@ func checkPorts(s saved) error {
 		optional = append(optional, r.Node, r.Proxy)
 	}
 	for _, p := range slices.Concat([]int{s.BitcoinRPC, s.BitcoinPeer, s.Ethereum, s.Prices}, s.Peers, optional, s.APIs, s.Operators) {
-		if _, err := PickPort(PortWish{Purpose: "used by this network before", Number: p, Flag: "a fresh --dir"}); err != nil {
+		if _, err := host.PickPort(host.PortWish{Purpose: "used by this network before", Number: p, Flag: "a fresh --dir"}); err != nil {
 			return err
 		}
 	}
@@ -315,7 +314,7 @@ func (n *Network) initNodes(fresh bool, members []ledger.MemberID) error {
 	var b [24]byte
 	rand.Read(b[:])
 	pass := hex.EncodeToString(b[:])
-	if err := userfile.Write(filepath.Join(n.Dir, passphraseFile), []byte(pass+"\n"), userfile.Unused); errors.Is(err, os.ErrExist) {
+	if err := userfile.Write(n.PassphraseFile(), []byte(pass+"\n"), userfile.Unused); errors.Is(err, os.ErrExist) {
 		return fmt.Errorf("%s has a passphrase file but no complete testnet, and the file will not be overwritten: use a new directory", n.Dir)
 	} else if err != nil {
 		return err
@@ -325,9 +324,9 @@ func (n *Network) initNodes(fresh bool, members []ledger.MemberID) error {
 		create = node.InitDrawn
 	}
 	for i := range members {
-		id, err := create(n.nodeDir(i), []byte(pass))
+		id, err := create(n.NodeDir(i), []byte(pass))
 		if err != nil {
-			return fmt.Errorf("init %s: %w", NodeName(i), err)
+			return fmt.Errorf("init %s: %w", host.NodeName(i), err)
 		}
 		members[i] = id
 	}
@@ -376,7 +375,7 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 	}
 	members := make([]ledger.Member, len(ids))
 	for i, id := range ids {
-		members[i] = ledger.Member{ID: id, Name: NodeName(i), Operator: "operator-" + strconv.Itoa(i+1), Addr: peerAddr(n.Place.host(i), s.Peers[i])}
+		members[i] = ledger.Member{ID: id, Name: host.NodeName(i), Operator: "operator-" + strconv.Itoa(i+1), Addr: peerAddr(n.Place.host(i), s.Peers[i])}
 	}
 	g, err := NewGenesis(n.Options, members, on, time.Now())
 	if err != nil {
@@ -387,10 +386,10 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 	}
 	s.Model = n.Model != nil
 	for i := range ids {
-		if err := node.SaveGenesis(n.nodeDir(i), g); err != nil {
+		if err := node.SaveGenesis(n.NodeDir(i), g); err != nil {
 			return err
 		}
-		c := nodeConfig(n.nodeDir(i), s.Peers[i], s.APIs[i], s.Operators[i], n.Bitcoin.RPC(), n.Ethereum.URL(), n.Prices.URL())
+		c := nodeConfig(n.NodeDir(i), s.Peers[i], s.APIs[i], s.Operators[i], n.Bitcoin.RPC(), n.Ethereum.URL(), n.Prices.URL())
 		c.Listen = peerAddr(n.Place.host(i), s.Peers[i])
 		c.APIs = s.API
 		if n.ICP != nil {
@@ -425,7 +424,7 @@ func (n *Network) startNodes(ctx context.Context, s saved) error {
 		if err != nil {
 			return err
 		}
-		n.Nodes = append(n.Nodes, &NodeProc{Name: NodeName(i), API: api, Client: c})
+		n.Nodes = append(n.Nodes, &host.NodeProc{Name: host.NodeName(i), API: api, Client: c})
 	}
 	errs := make([]error, len(n.Nodes))
 	var wg sync.WaitGroup
@@ -441,15 +440,15 @@ func (n *Network) StartNode(ctx context.Context, i int, as ...string) error {
 	if len(as) == 0 {
 		as = []string{"node", "start"}
 	}
-	args := slices.Concat(as, []string{"--dir", n.nodeDir(i), "--passphrase-file", filepath.Join(n.Dir, passphraseFile)})
+	args := slices.Concat(as, []string{"--dir", n.NodeDir(i), "--passphrase-file", n.PassphraseFile()})
 	path, args := n.Place.command(i, n.Self, args)
-	return host.StartNode(ctx, n.Nodes[i], ProcConfig{Path: path, Dir: n.Dir, Args: args})
+	return host.StartNode(ctx, n.Nodes[i], host.ProcConfig{Path: path, Dir: n.Dir, Args: args})
 }
 
 // becomeReady watches the nodes generate their keys, funds the vaults and waits until the ledger has prices, fee rates
 // and floats.
 func (n *Network) becomeReady(ctx context.Context) error {
-	task := n.Progress.Begin("Generating primes for the key shares", Size{Expected: 20 * time.Second})
+	task := n.Progress.Begin("Generating primes for the key shares", host.Size{Expected: 20 * time.Second})
 	err := n.until(ctx, "the primes", func(st *client.Status) bool {
 		return st.Epoch > 0 || !strings.Contains(strings.Join(st.NotReady, " "), "pre-parameters")
 	})
@@ -457,13 +456,13 @@ func (n *Network) becomeReady(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	task = n.Progress.Begin("Generating the threshold keys", Size{Expected: 45 * time.Second})
+	task = n.Progress.Begin("Generating the threshold keys", host.Size{Expected: 45 * time.Second})
 	err = n.until(ctx, "the threshold keys", func(st *client.Status) bool { return st.Epoch > 0 })
 	task.End(err)
 	if err != nil {
 		return err
 	}
-	task = n.Progress.Begin("Waiting for fee floats, prices and fee rates", Size{Expected: 15 * time.Second})
+	task = n.Progress.Begin("Waiting for fee floats, prices and fee rates", host.Size{Expected: 15 * time.Second})
 	err = n.fundFloats(ctx)
 	if err == nil {
 		// Ledger time first: after days of rest a request would be over by the time it is ordered.
@@ -476,6 +475,11 @@ func (n *Network) becomeReady(ctx context.Context) error {
 	return err
 }
 
+// WaitReady returns when every node accepts requests.
+func (n *Network) WaitReady(ctx context.Context) error {
+	return n.until(ctx, "the nodes to accept requests", takesRequests)
+}
+
 // takesRequests reports whether a request that is prepared now can be executed. A resumed ledger
 // reports that it is catching up only after enough members have attested their clocks, so the
 // times are compared as well.
@@ -486,8 +490,8 @@ func takesRequests(st *client.Status) bool {
 // statusEvery is how often the network looks at its nodes and processes.
 const statusEvery = 200 * time.Millisecond
 
-// whileProgressing runs work until it ends or stops making progress.
-func (n *Network) whileProgressing(ctx context.Context, work func(context.Context) error) error {
+// WhileProgressing runs work until it ends or stops making progress.
+func (n *Network) WhileProgressing(ctx context.Context, work func(context.Context) error) error {
 	return host.WhileProgressing(ctx, host.StallLimit*time.Duration(slowdown(len(n.Nodes))), work)
 }
 
@@ -512,7 +516,7 @@ func (n *Network) await(ctx context.Context, what string, ready func() bool) (er
 		if ready() {
 			return true
 		}
-		err = firstDeath(n.procs())
+		err = firstDeath(n.Procs())
 		return err != nil
 	}
 	if !host.Until(ctx, statusEvery, ended) {
@@ -522,7 +526,7 @@ func (n *Network) await(ctx context.Context, what string, ready func() bool) (er
 }
 
 // firstDeath returns the error of the first process that has ended without being asked to, if any.
-func firstDeath(procs []*Proc) error {
+func firstDeath(procs []*host.Proc) error {
 	for _, p := range procs {
 		if err := p.Err(); err != nil {
 			return err
@@ -534,10 +538,10 @@ func firstDeath(procs []*Proc) error {
 // Wait returns when ctx ends or a chain node dies. That a node of the cluster died is told, and the others go on: this is
 // what the network is there to show.
 func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
-	told := map[*Proc]bool{}
+	told := map[*host.Proc]bool{}
 	host.Until(ctx, statusEvery, func() bool {
 		for p, name := range n.replaced.Range {
-			if p := p.(*Proc); p.Err() != nil && !told[p] {
+			if p := p.(*host.Proc); p.Err() != nil && !told[p] {
 				told[p] = true
 				fmt.Fprintf(say, "%v\nThe other nodes kept running, and %s has been started again.\n", p.Err(), name)
 			}
@@ -556,7 +560,7 @@ func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
 }
 
 // named returns the process of a node or an escrow guardian that was started, and the function that starts it again.
-func (n *Network) named(name string) (start func(context.Context) error, _ *Proc, _ error) {
+func (n *Network) named(name string) (start func(context.Context) error, _ *host.Proc, _ error) {
 	for i, np := range n.Nodes {
 		if p := np.Proc(); np.Name == name && p != nil {
 			return func(ctx context.Context) error { return n.StartNode(ctx, i) }, p, nil
@@ -607,10 +611,11 @@ func (n *Network) Begin(ctx context.Context, name string) error {
 	}
 }
 
-func (n *Network) procs() []*Proc { return append(n.participants(), n.chainProcs()...) }
+// Procs returns the latest processes of the nodes, the escrow guardians and the chain nodes.
+func (n *Network) Procs() []*host.Proc { return append(n.participants(), n.chainProcs()...) }
 
 // participants returns the processes of the nodes and escrow guardians that have been started.
-func (n *Network) participants() (ps []*Proc) {
+func (n *Network) participants() (ps []*host.Proc) {
 	for _, np := range n.Nodes {
 		if p := np.Proc(); p != nil {
 			ps = append(ps, p)
@@ -624,7 +629,7 @@ func (n *Network) participants() (ps []*Proc) {
 	return ps
 }
 
-func (n *Network) chainProcs() (ps []*Proc) {
+func (n *Network) chainProcs() (ps []*host.Proc) {
 	if n.Bitcoin != nil {
 		ps = append(ps, n.Bitcoin.Proc)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 	"github.com/coffer-network/coffer/testnet/solana"
 	"golang.org/x/sync/errgroup"
@@ -161,6 +162,21 @@ func (n *Network) localChains(ctx context.Context) (on LocalChains, err error) {
 	return on, nil
 }
 
+// ChainURLs returns the addresses of the running chain nodes other than Bitcoin's and Litecoin's, by chain.
+func (n *Network) ChainURLs() map[string]string {
+	urls := map[string]string{ledger.Ethereum: n.Ethereum.URL()}
+	if n.Solana != nil {
+		urls[ledger.Solana] = n.Solana.URL
+	}
+	if n.ICP != nil {
+		urls[ledger.ICP] = n.ICP.URL
+	}
+	for _, r := range n.Rollups {
+		urls[r.Name] = r.URL()
+	}
+	return urls
+}
+
 // fundSolana sends the vault its float, once.
 func (n *Network) fundSolana(ctx context.Context, to string) error {
 	mark := filepath.Join(n.Dir, "solana-funded")
@@ -203,12 +219,12 @@ func onICP(to string) bool {
 
 // announcedProgress prints a line before its first task.
 type announcedProgress struct {
-	Progress
+	host.Progress
 	line string
 	once sync.Once
 }
 
-func (p *announcedProgress) Begin(label string, size Size) Task {
+func (p *announcedProgress) Begin(label string, size host.Size) host.Task {
 	p.once.Do(func() { p.Say(p.line) })
 	return p.Progress.Begin(label, size)
 }

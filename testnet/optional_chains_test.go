@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // told records the lines that are printed between tasks.
 type told struct {
-	Progress
+	host.Progress
 	lines []string
 }
 
@@ -49,7 +51,7 @@ func TestChainsOfANewNetwork(t *testing.T) {
 			t.Setenv("BTCD", "")
 			t.Setenv("XDG_CACHE_HOME", t.TempDir())
 			t.Setenv("HOME", t.TempDir())
-			said := &told{Progress: NoProgress}
+			said := &told{Progress: host.NoProgress}
 			n := &Network{Options: Options{Chains: x.chosen, Progress: said}}
 			_, err := n.findPrograms(t.Context(), true, saved{})
 			if x.fails != "" {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	local "github.com/coffer-network/coffer/node/loopback"
+
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 const (
@@ -27,7 +29,7 @@ type loopbackServer struct {
 }
 
 func serveLoopback(port int, handler http.Handler) (*loopbackServer, error) {
-	l, err := net.Listen("tcp4", Loopback(port))
+	l, err := net.Listen("tcp4", host.Loopback(port))
 	if err != nil {
 		return nil, err
 	}

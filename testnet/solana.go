@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
@@ -20,7 +21,7 @@ const solanaRate = "1000"
 
 // Solana is the testnet's Solana node with its faucet.
 type Solana struct {
-	*Proc
+	*host.Proc
 	URL  string
 	Mint string // of the faucet's token, which has 6 decimals like USDC
 }
@@ -35,8 +36,8 @@ func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 	if dir, err = filepath.Abs(dir); err != nil { // The node has another working directory.
 		return nil, fmt.Errorf("start solana: %w", err)
 	}
-	s := &Solana{URL: "http://" + Loopback(port)}
-	s.Proc, err = StartProc(ctx, ProcConfig{
+	s := &Solana{URL: "http://" + host.Loopback(port)}
+	s.Proc, err = host.StartProc(ctx, host.ProcConfig{
 		Name: "solana", Path: node, Dir: dir,
 		Args:  []string{script, "--port", strconv.Itoa(port), "--slot", strconv.FormatInt(SolanaBlockEvery.Milliseconds(), 10), "--rate", solanaRate, "--state", filepath.Join(dir, "solana")},
 		Ready: func(ctx context.Context) error { return solana.Call(ctx, s.URL, &s.Mint, "faucet_mint") },

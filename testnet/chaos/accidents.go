@@ -15,8 +15,7 @@ import (
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 const (
@@ -29,10 +28,8 @@ const (
 // clockSteps are the clock errors: a wrong time zone, and slightly more than members tolerate.
 var clockSteps = []time.Duration{8 * time.Hour, -8 * time.Hour, 20 * time.Second, -20 * time.Second}
 
-func (r *chaosRun) nodeDir(i int) string { return filepath.Join(r.net.Dir, testnet.NodeName(i)) }
-
 func (r *chaosRun) troubleFile(i int) string {
-	return filepath.Join(r.net.Dir, "trouble-"+testnet.NodeName(i))
+	return filepath.Join(r.net.Dir, "trouble-"+host.NodeName(i))
 }
 
 // honestCommand returns the command that starts an honest node, or nil for the default.
@@ -47,7 +44,7 @@ func (r *chaosRun) honestCommand(i int) []string {
 func (r *chaosRun) prepareTrouble(ctx context.Context) error {
 	r.troubled = true
 	for i, np := range r.net.Nodes {
-		cfg, err := config.Load(r.nodeDir(i))
+		cfg, err := node.LoadConfig(r.net.NodeDir(i))
 		if err != nil {
 			return err
 		}
@@ -58,7 +55,7 @@ func (r *chaosRun) prepareTrouble(ctx context.Context) error {
 		if err := r.net.StartNode(ctx, i, r.honestCommand(i)...); err != nil {
 			return err
 		}
-		if err := testnet.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, i), nil }); err != nil {
+		if err := host.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, i), nil }); err != nil {
 			return fmt.Errorf("%s did not return: %w", np.Name, err)
 		}
 	}
@@ -86,13 +83,13 @@ func (r *chaosRun) reshare(ctx context.Context, proposer int) {
 	if changing, err := r.changing(ctx, proposer); err != nil || changing {
 		return
 	}
-	said, err := client.NewControl(r.nodeDir(proposer)).Propose(ctx, client.Proposal{
+	said, err := client.NewControl(r.net.NodeDir(proposer)).Propose(ctx, client.Proposal{
 		Kind: "refresh", Text: fmt.Sprintf("chaos after %.0f s", time.Since(r.begun).Seconds()), Seats: &client.Seats{},
 	})
 	for votes, i := 1, proposer; err == nil && votes < r.net.Genesis.Epoch.Q(); votes++ {
 		i = (i + 1) % chaosNodes
-		err = testnet.Poll(ctx, func() (bool, error) {
-			_, err := client.NewControl(r.nodeDir(i)).Vote(ctx, said.Hash, true)
+		err = host.Poll(ctx, func() (bool, error) {
+			_, err := client.NewControl(r.net.NodeDir(i)).Vote(ctx, said.Hash, true)
 			return err == nil, nil // The node may not have the proposal yet.
 		})
 	}
@@ -114,7 +111,7 @@ func (r *chaosRun) changing(ctx context.Context, i int) (bool, error) {
 // that the faults have spoiled too often is abandoned, and needs another vote.
 func (r *chaosRun) settleCommittee(ctx context.Context) {
 	var epoch uint64
-	err := testnet.Poll(within(ctx, reshareLimit), func() (bool, error) {
+	err := host.Poll(within(ctx, reshareLimit), func() (bool, error) {
 		st, err := r.net.Nodes[0].Client.Status(ctx)
 		if err != nil {
 			return false, nil

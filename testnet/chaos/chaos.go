@@ -23,7 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
@@ -37,7 +37,7 @@ type Trial struct {
 	Untimed    bool          // times are reported and not judged: the machine has other work
 	Self       string        // the coffer binary
 	Say        io.Writer     // what happens, a line each
-	Progress   testnet.Progress
+	Progress   host.Progress
 	Log        *slog.Logger
 }
 
@@ -73,10 +73,10 @@ type chaosRun struct {
 
 	bringers   []*bringer
 	faults     []FaultDone
-	misbehaved map[string]bool        // hostile kinds that the member really carried out
-	sick       int                    // node of the last fault; -1: none yet
-	repeats    int                    // further faults that have hit it since
-	expected   map[*testnet.Proc]bool // processes that a full disk may end
+	misbehaved map[string]bool     // hostile kinds that the member really carried out
+	sick       int                 // node of the last fault; -1: none yet
+	repeats    int                 // further faults that have hit it since
+	expected   map[*host.Proc]bool // processes that a full disk may end
 
 	troubled   bool   // the nodes' clocks and disks follow a file
 	firstEpoch uint64 // in force when the load began
@@ -94,7 +94,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	if err != nil {
 		return r, err
 	}
-	run := &chaosRun{Trial: c, aborted: ctx.Err, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
+	run := &chaosRun{Trial: c, aborted: ctx.Err, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*host.Proc]bool{}}
 	run.place = newChaosPlace(dir, chaosNodes, skipped)
 	clean := sync.OnceValue(func() []string {
 		if run.net != nil {
@@ -279,7 +279,7 @@ func (r *chaosRun) loadAndJudge(ctx context.Context, abort func(), rep *Report, 
 
 // people opens and funds the accounts: first those that toggle, then lender, borrower and saver.
 func (r *chaosRun) people(ctx context.Context) (ps []*payer, funded []string, err error) {
-	task := r.Progress.Begin("Opening accounts and making deposits", testnet.Size{Expected: 30 * time.Second})
+	task := r.Progress.Begin("Opening accounts and making deposits", host.Size{Expected: 30 * time.Second})
 	defer func() { task.End(err) }()
 	r.bringers = r.newBringers()
 	if err := r.bring(ctx, r.bringers); err != nil {
@@ -337,7 +337,7 @@ func (r *chaosRun) aim(ctx context.Context, f fault) (i int, err error) {
 		last := r.faults[len(r.faults)-1].Begun
 		soon, cancel := context.WithDeadline(within(ctx, backSoon), last.Add(startSoon))
 		// An error is that it is not back in time, which the next lines ask again.
-		_ = testnet.Poll(soon, func() (bool, error) { return r.back(soon, r.sick), nil })
+		_ = host.Poll(soon, func() (bool, error) { return r.back(soon, r.sick), nil })
 		cancel()
 		if i = r.target(ctx, f); r.sick != i && !r.back(ctx, r.sick) {
 			if i = r.sick; f.needsOwnTarget() {
@@ -358,7 +358,7 @@ func (r *chaosRun) aim(ctx context.Context, f fault) (i int, err error) {
 func (r *chaosRun) afterSick(ctx context.Context, f fault) (i int, err error) {
 	np := r.net.Nodes[r.sick]
 	for lag := uint64(math.MaxUint64); ; {
-		if err = testnet.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, r.sick), nil }); err == nil {
+		if err = host.Poll(within(ctx, restLimit), func() (bool, error) { return r.back(ctx, r.sick), nil }); err == nil {
 			return r.target(ctx, f), nil
 		}
 		// A replay of a long log takes longer. The node fails if it does not gain on the others.
@@ -413,7 +413,7 @@ func (r *chaosRun) leader(ctx context.Context) int {
 	for _, np := range r.net.Nodes {
 		go func() {
 			st, err := np.Client.Status(ctx)
-			named <- slices.IndexFunc(r.net.Nodes, func(other *testnet.NodeProc) bool { return err == nil && other.Name == st.Leader })
+			named <- slices.IndexFunc(r.net.Nodes, func(other *host.NodeProc) bool { return err == nil && other.Name == st.Leader })
 		}()
 	}
 	votes, best := make([]int, chaosNodes), -1
@@ -585,7 +585,7 @@ func (r *chaosRun) awaitMisbehaviour(ctx context.Context, f fault, marker string
 // awaitRewind waits until nodes show equal heads again, and forgets the heads seen before.
 func (r *chaosRun) awaitRewind(ctx context.Context) {
 	// Heads that still differ afterwards are a breach.
-	_ = testnet.Poll(within(ctx, restLimit), func() (bool, error) {
+	_ = host.Poll(within(ctx, restLimit), func() (bool, error) {
 		r.mu.Lock()
 		r.heads = newHeads()
 		r.mu.Unlock()
@@ -645,7 +645,7 @@ func (r *chaosRun) sampleHeads(ctx context.Context) {
 
 // rest waits until nothing moves any more but clocks: all payouts are final and all nodes follow.
 func (r *chaosRun) rest(ctx context.Context) {
-	if err := testnet.Poll(within(ctx, restLimit), func() (bool, error) {
+	if err := host.Poll(within(ctx, restLimit), func() (bool, error) {
 		for i := range r.net.Nodes {
 			if !r.back(ctx, i) {
 				return false, nil
@@ -656,7 +656,7 @@ func (r *chaosRun) rest(ctx context.Context) {
 		r.breach("the nodes did not converge within %s of the last fault", restLimit)
 	}
 	open := 0
-	_ = testnet.Poll(within(ctx, payoutLimit), func() (bool, error) { // what is still open shows in sign_completed_percent
+	_ = host.Poll(within(ctx, payoutLimit), func() (bool, error) { // what is still open shows in sign_completed_percent
 		open = 0
 		for id := range r.states(ctx) {
 			if id != "PAID" && id != "REFUNDED" {

@@ -15,7 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
@@ -82,7 +82,7 @@ func (r *chaosRun) take(ctx, grace context.Context, b *bringer) {
 
 // supplied waits until an account has something in a pool.
 func (l *chaosLoad) supplied(ctx context.Context, p *payer, pool string) error {
-	return testnet.Poll(ctx, func() (bool, error) {
+	return host.Poll(ctx, func() (bool, error) {
 		for _, c := range l.clients {
 			asked, cancel := context.WithTimeout(ctx, attemptTime)
 			a, err := c.Account(asked, p.id())

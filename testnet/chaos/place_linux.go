@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"golang.org/x/sys/unix"
 )
 
@@ -54,7 +55,7 @@ func newChaosPlace(dir string, nodes int, missing map[string]string) *chaosPlace
 		c.noNetworks()
 		c.Placement = testnet.Placement{}
 	}
-	at := filepath.Join(dir, testnet.NodeName(nodes-1))
+	at := filepath.Join(dir, host.NodeName(nodes-1))
 	err := os.MkdirAll(at, 0o700)
 	if err == nil {
 		err = syscall.Mount("tmpfs", at, "tmpfs", syscall.MS_NOSUID|syscall.MS_NODEV, "size="+smallDisk+",mode=0700")
@@ -129,18 +130,18 @@ func (c *chaosPlace) cut(i int, off bool) error {
 func (c *chaosPlace) outlets(out, in []int) error {
 	for i, ns := range c.spaces {
 		for _, p := range out {
-			l, err := inSpace(ns, func() (net.Listener, error) { return net.Listen("tcp4", testnet.Loopback(p)) })
+			l, err := inSpace(ns, func() (net.Listener, error) { return net.Listen("tcp4", host.Loopback(p)) })
 			if err != nil {
 				return err
 			}
-			c.serve(l, func() (net.Conn, error) { return net.Dial("tcp4", testnet.Loopback(p)) })
+			c.serve(l, func() (net.Conn, error) { return net.Dial("tcp4", host.Loopback(p)) })
 		}
-		l, err := net.Listen("tcp4", testnet.Loopback(in[i]))
+		l, err := net.Listen("tcp4", host.Loopback(in[i]))
 		if err != nil {
 			return err
 		}
 		c.serve(l, func() (net.Conn, error) {
-			return inSpace(ns, func() (net.Conn, error) { return net.DialTimeout("tcp4", testnet.Loopback(in[i]), time.Second) })
+			return inSpace(ns, func() (net.Conn, error) { return net.DialTimeout("tcp4", host.Loopback(in[i]), time.Second) })
 		})
 	}
 	return nil

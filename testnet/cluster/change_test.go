@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -50,7 +51,7 @@ func deposited(t *testing.T, program string, chains ...string) *change {
 func startPrimed(t *testing.T, ctx context.Context, program, dir string, chains ...string) *testnet.Network {
 	made := 0
 	n, err := testnet.Start(ctx, testnet.Options{
-		Dir: dir, N: 4, M: 3, F: 1, Chains: append([]string{ledger.Bitcoin, ledger.Ethereum}, chains...), Self: program, Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
+		Dir: dir, N: 4, M: 3, F: 1, Chains: append([]string{ledger.Bitcoin, ledger.Ethereum}, chains...), Self: program, Progress: host.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
 		Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
 			id, err := node.InitDrawn(dir, passphrase)
 			made++

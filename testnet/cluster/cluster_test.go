@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	running "github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
@@ -93,7 +94,7 @@ func installed(t *testing.T, ctx context.Context, args ...string) *coffer {
 }
 
 // chainNodes are the programs of package coffer-testnet.
-var chainNodes = map[string]func(context.Context, testnet.Progress) (string, error){
+var chainNodes = map[string]func(context.Context, host.Progress) (string, error){
 	"coffer-btcd": testnet.FindBTCD, "coffer-ethnode": testnet.FindEthNode,
 }
 
@@ -123,7 +124,7 @@ func TestDemo(t *testing.T) {
 	defer cancel()
 	c := installed(t, ctx, "testnet", "--demo", "--json", "--dir", dir)
 	for name, find := range chainNodes {
-		path, err := find(ctx, testnet.NoProgress)
+		path, err := find(ctx, host.NoProgress)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -419,7 +419,7 @@ func (c *change) start(i int) *coffer {
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	port, err := testnet.PickPort(testnet.PortWish{Purpose: "a test"})
+	port, err := host.PickPort(host.PortWish{Purpose: "a test"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
 )
 
 // custodiansDemo has one custodian default, and the other return her coin.
 func custodiansDemo(t *testing.T, rests func()) {
-	var r testnet.Reimbursed
+	var r demo.Reimbursed
 	dir := runDemo(t, "custodians", "Kim and Mallory", rests, &r) // The deadline takes a minute.
 	var names []string
 	for _, s := range r.Steps {

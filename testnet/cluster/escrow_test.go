@@ -22,11 +22,12 @@ import (
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/coffer-network/coffer/node/guardian"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
 )
 
 // escrowDemo shows the four endings of an escrow loan.
 func escrowDemo(t *testing.T, rests func()) {
-	var r testnet.Escrowed
+	var r demo.Escrowed
 	dir := runDemo(t, "escrow", "Alice repays", rests, &r) // The fallen price stays suspect for a minute.
 	var names []string
 	for _, s := range r.Steps {

@@ -16,7 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // fastFinality deposits ether on a network at which no two members ever see the same finalized height.
@@ -28,7 +28,7 @@ func fastFinality(t *testing.T, _ func()) {
 	defer interrupt(t, up(t, ctx, binary, dir, "--chains", "btc,eth,arbitrum"), dir)
 	n := newRollupNet(t, ctx, dir)
 	for i := range members {
-		home := filepath.Join(dir, testnet.NodeName(i))
+		home := filepath.Join(dir, host.NodeName(i))
 		file := filepath.Join(home, "node.toml")
 		config := readFile(t, file)
 		url := regexp.MustCompile(`name = 'arbitrum'\nurl = '(.*)'`).FindStringSubmatch(config)[1]

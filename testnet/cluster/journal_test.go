@@ -12,8 +12,8 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/coffer-network/coffer/node/keybackup"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // journalOutages turns on the journals of two running members, and then takes them away.
@@ -26,7 +26,7 @@ func journalOutages(t *testing.T, _ func()) {
 	identity, identityFile := orFail(age.GenerateX25519Identity())(t), filepath.Join(t.TempDir(), "identity")
 	writeFile(t, identityFile, identity.String())
 	folders, journals := []string{t.TempDir(), t.TempDir()}, []string{t.TempDir(), t.TempDir()}
-	home := func(i int) string { return filepath.Join(dir, testnet.NodeName(i)) }
+	home := func(i int) string { return filepath.Join(dir, host.NodeName(i)) }
 	configure := func(i int, journal string) {
 		file := filepath.Join(home(i), "node.toml")
 		others, _, _ := strings.Cut(readFile(t, file), "\n[backup_to]")

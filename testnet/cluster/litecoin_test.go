@@ -20,6 +20,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // The number of witness items shows which kind of key signed an input.
@@ -28,7 +30,7 @@ const taprootWitness, ecdsaWitness = 1, 2
 // litecoinNet is a running testnet whose cluster follows a litecoind with MWEB.
 type litecoinNet struct {
 	*rollupNet
-	rpc  testnet.BitcoinRPC
+	rpc  chainrpc.Bitcoin
 	fund func(to string, coins uint64)
 	bob  string // the account of the wallet that run uses
 }
@@ -51,9 +53,9 @@ func litecoinLoan(t *testing.T, _ func()) {
 	stop := sync.OnceFunc(func() { interrupt(t, first, dir) })
 	defer stop()
 	n := &litecoinNet{rollupNet: newRollupNet(t, ctx, dir)}
-	endpoints := orFail(config.Load(filepath.Join(dir, "node-1")))(t).Chains
-	e := endpoints[slices.IndexFunc(endpoints, func(c config.ChainConfig) bool { return c.Name == ledger.Litecoin })]
-	n.rpc = testnet.BitcoinRPC{URL: e.URL, User: e.User, Password: e.Password}
+	endpoints := orFail(node.LoadConfig(filepath.Join(dir, "node-1")))(t).Chains
+	e := endpoints[slices.IndexFunc(endpoints, func(c node.ChainConfig) bool { return c.Name == ledger.Litecoin })]
+	n.rpc = chainrpc.Bitcoin{URL: e.URL, User: e.User, Password: e.Password}
 	n.fund = func(to string, coins uint64) {
 		n.run(nil, "testnet", "faucet", "LTC", to, fmt.Sprint(coins), "--dir", dir)
 	}
@@ -101,8 +103,8 @@ func litecoinByVote(t *testing.T, _ func()) {
 	n.openBob() // This account is older than the listing.
 
 	for i := range 4 {
-		home := filepath.Join(dir, testnet.NodeName(i))
-		config := orFail(config.Load(home))(t)
+		home := filepath.Join(dir, host.NodeName(i))
+		config := orFail(node.LoadConfig(home))(t)
 		config.Chains = append(config.Chains, ltc.Endpoint())
 		if err := config.Save(); err != nil {
 			t.Fatal(err)

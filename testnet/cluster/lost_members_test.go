@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -78,7 +79,7 @@ func startSeven(t *testing.T, ctx context.Context, dir string) {
 	used := 8
 	n, err := testnet.Start(ctx, testnet.Options{
 		Dir: dir, N: 7, M: 5, F: 2, Chains: []string{ledger.Bitcoin, ledger.Ethereum}, Self: binary,
-		Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
+		Progress: host.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
 		Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
 			id, err := node.InitDrawn(dir, passphrase)
 			if err != nil {

@@ -19,8 +19,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // asks requests a payout to a new address on each chain, and does not wait for it.
@@ -150,7 +149,7 @@ func (c *change) left(api int, deposits ...string) payments {
 		at := own.Chains[slices.IndexFunc(own.Chains, func(x config.ChainConfig) bool { return x.Name == chain.Name })]
 		switch chain.Name {
 		case ledger.Bitcoin:
-			err = c.leftBitcoin(testnet.BitcoinRPC{URL: at.URL, User: at.User, Password: at.Password}, ours, out)
+			err = c.leftBitcoin(chainrpc.Bitcoin{URL: at.URL, User: at.User, Password: at.Password}, ours, out)
 		case ledger.Ethereum:
 			err = c.leftToken(at.URL, ours, out)
 		}
@@ -161,7 +160,7 @@ func (c *change) left(api int, deposits ...string) payments {
 	return out
 }
 
-func (c *change) leftBitcoin(rpc testnet.BitcoinRPC, ours []string, out payments) error {
+func (c *change) leftBitcoin(rpc chainrpc.Bitcoin, ours []string, out payments) error {
 	tip, err := rpc.Height(c.ctx)
 	if err != nil {
 		return err

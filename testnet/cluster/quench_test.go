@@ -26,8 +26,7 @@ import (
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // quench follows the manual's disaster recovery from the loss of two of four disks to the next payout. One of the two
@@ -222,7 +221,7 @@ func someBitcoinAddress(t *testing.T) string {
 type keeper struct {
 	t      *testing.T
 	server *httptest.Server
-	node   testnet.BitcoinRPC
+	node   chainrpc.Bitcoin
 
 	mu     sync.Mutex
 	script []byte // of the address whose payments are withheld
@@ -241,7 +240,7 @@ func (k *keeper) between(dir string) {
 			continue
 		}
 		if k.server == nil {
-			k.node = testnet.BitcoinRPC{URL: cfg.Chains[i].URL, User: cfg.Chains[i].User, Password: cfg.Chains[i].Password}
+			k.node = chainrpc.Bitcoin{URL: cfg.Chains[i].URL, User: cfg.Chains[i].User, Password: cfg.Chains[i].Password}
 			k.server = httptest.NewServer(http.HandlerFunc(k.serve))
 			k.t.Cleanup(k.server.Close)
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // completeRecoveries runs the recovery demo, which loses all disks, and then loses two more disks under an open escrow
@@ -18,7 +20,7 @@ import (
 func completeRecoveries(t *testing.T, rests func()) {
 	n := &escrowNet{}
 	n.change = depositedIn(t, func(ctx context.Context, dir string) {
-		var r testnet.Recovered
+		var r demo.Recovered
 		runDemoIn(t, dir, "recovery", "", func() {}, &r, "--escrow")
 		if !r.OK || r.DoublePayments != 0 || r.Votes != 0 {
 			t.Fatalf("the demo's result is %+v", r)
@@ -29,7 +31,7 @@ func completeRecoveries(t *testing.T, rests func()) {
 				t.Errorf("no payout was in flight on %s: %v", chain, r.InFlight)
 			}
 		}
-		n.net = orFail(testnet.Start(ctx, testnet.Options{Dir: dir, Self: binary, Progress: testnet.NoProgress, Log: slog.New(slog.DiscardHandler)}))(t)
+		n.net = orFail(testnet.Start(ctx, testnet.Options{Dir: dir, Self: binary, Progress: host.NoProgress, Log: slog.New(slog.DiscardHandler)}))(t)
 		t.Cleanup(n.net.Stop)
 	})
 	n.supplyUSDT()
@@ -75,12 +77,12 @@ func (n *escrowNet) recoverOnNewMachines(lost ...int) {
 		if err := errors.Join(os.RemoveAll(n.home(i+1)), os.MkdirAll(filepath.Join(n.home(i+1), "lost+found"), 0o755)); err != nil {
 			n.t.Fatal(err)
 		}
-		moved := fmt.Sprint("/ip4/127.0.0.1/tcp/", orFail(testnet.PickPort(testnet.PortWish{Purpose: "peers"}))(n.t))
+		moved := fmt.Sprint("/ip4/127.0.0.1/tcp/", orFail(host.PickPort(host.PortWish{Purpose: "peers"}))(n.t))
 		for j := range n.net.Nodes {
 			if j == i {
 				flags[j] = append(flags[j], "--listen", moved)
 			} else {
-				flags[j] = append(flags[j], "--peer", testnet.NodeName(i)+"="+moved)
+				flags[j] = append(flags[j], "--peer", host.NodeName(i)+"="+moved)
 			}
 		}
 	}

@@ -21,6 +21,8 @@ import (
 	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/guardian"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/rollup"
 )
 
@@ -32,7 +34,7 @@ const (
 // networksDemo runs the networks demo on a rollup, resumes its testnet, and uses the commands for rollups there.
 func networksDemo(chain string) func(*testing.T, func()) {
 	return func(t *testing.T, _ func()) {
-		var r testnet.Reconciled
+		var r demo.Reconciled
 		dir := runDemo(t, "networks", "match the vaults", func() {}, &r, "--chains", "btc,eth,"+chain)
 		if !r.OK || len(r.Steps) != 7 || len(r.Books) != 4 {
 			t.Fatalf("the demo's result is %+v", r)
@@ -85,7 +87,7 @@ func rollupByVote(t *testing.T, _ func()) {
 	dir := filepath.Join(t.TempDir(), "net")
 	defer interrupt(t, up(t, ctx, binary, dir, "--chains", "btc,eth"), dir)
 	n := newRollupNet(t, ctx, dir)
-	program := orFail(testnet.FindEthNode(ctx, testnet.NoProgress))(t)
+	program := orFail(testnet.FindEthNode(ctx, host.NoProgress))(t)
 	n.base = orFail(testnet.StartRollup(ctx, t.TempDir(), program, testnet.RollupPorts{Name: "base", Node: freePort(t), Proxy: freePort(t)}))(t)
 	defer func() { _ = n.base.Stop(context.WithoutCancel(ctx)) }()
 
@@ -174,7 +176,7 @@ func (n *rollupNet) onBase() (c client.Chain) {
 // list gives the nodes their endpoints, votes for the network and its three assets, and sends the floats.
 func (n *rollupNet) list(trusting common.Address) {
 	for i := range 4 {
-		home := filepath.Join(n.dir, testnet.NodeName(i))
+		home := filepath.Join(n.dir, host.NodeName(i))
 		config := filepath.Join(home, "node.toml")
 		writeFile(n.t, config, readFile(n.t, config)+fmt.Sprintf("\n[[chain]]\nname = 'base'\nurl = '%s'\n", n.base.URL()))
 		n.run(nil, "node", "reload", "--dir", home)

@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/node/policy"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // signerNet is a network whose members lose the ability to sign.
@@ -39,7 +40,7 @@ func membersThatCannotSign(t *testing.T, _ func()) {
 		made := 0
 		n.net = orFail(testnet.Start(ctx, testnet.Options{
 			Dir: dir, N: 4, M: 3, F: 1, Chains: []string{ledger.Bitcoin, ledger.Ethereum}, Backups: true,
-			Self: binary, Progress: testnet.NoProgress, Log: slog.New(slog.DiscardHandler),
+			Self: binary, Progress: host.NoProgress, Log: slog.New(slog.DiscardHandler),
 			Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
 				id, err := node.InitDrawn(dir, passphrase)
 				made++
@@ -74,7 +75,7 @@ func (n *signerNet) allReport(spare int, obstacles ...string) {
 		if last = fmt.Sprint(st.MaySpare, all); last == want {
 			i++
 		} else if time.Now().After(deadline) {
-			n.t.Fatalf("%s reports %s, want %s", testnet.NodeName(i), last, want)
+			n.t.Fatalf("%s reports %s, want %s", host.NodeName(i), last, want)
 		}
 	}
 	n.step("every node reports " + want)
@@ -137,7 +138,7 @@ func (n *signerNet) resumes(id uint64, repair func()) {
 }
 
 func (n *signerNet) journal(i int) string {
-	return filepath.Join(n.dir, "journals", testnet.NodeName(i))
+	return filepath.Join(n.dir, "journals", host.NodeName(i))
 }
 
 func (n *signerNet) withoutJournals() {

@@ -19,7 +19,8 @@ import (
 	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // signetChallenge is OP_TRUE, so that a block needs only a signet's proof of work.
@@ -42,8 +43,8 @@ var signetNonces = [100]uint32{
 
 // signet is a Bitcoin node on a private signet, with a faucet that owns all coins.
 type signet struct {
-	*testnet.Proc
-	rpc  testnet.BitcoinRPC
+	*host.Proc
+	rpc  chainrpc.Bitcoin
 	mine string // an address whose coins need no signature
 	pay  []byte // its script
 	coin wire.OutPoint
@@ -63,7 +64,7 @@ func startSignet(t *testing.T, ctx context.Context, dir string) *signet {
 		t.Skip("$BITCOIND is not set; .ci/bitcoind.sh FOLDER installs one")
 	}
 	port := freePort(t)
-	s := &signet{rpc: testnet.BitcoinRPC{URL: fmt.Sprint("http://127.0.0.1:", port), User: "u", Password: "p"}}
+	s := &signet{rpc: chainrpc.Bitcoin{URL: fmt.Sprint("http://127.0.0.1:", port), User: "u", Password: "p"}}
 	hash := chainhash.HashB(anybody)
 	s.pay = append([]byte{txscript.OP_0, txscript.OP_DATA_32}, hash...)
 	var err error
@@ -74,7 +75,7 @@ func startSignet(t *testing.T, ctx context.Context, dir string) *signet {
 	if err := os.Mkdir(data, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s.Proc, err = testnet.StartProc(ctx, testnet.ProcConfig{
+	s.Proc, err = host.StartProc(ctx, host.ProcConfig{
 		Name: "bitcoind", Path: path, Dir: dir,
 		Args: []string{
 			"-signet", "-signetchallenge=" + signetChallenge, "-datadir=" + data, "-conf=/dev/null", "-rpcuser=u", "-rpcpassword=p",

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
 )
 
 // runDemo runs a demo in a new directory and decodes its last line. It calls rests when the demo prints restsAt.
@@ -41,7 +41,7 @@ func runDemoIn(t *testing.T, dir, name, restsAt string, rests func(), result any
 
 // rekey rotates the keys under a running loan, on all four chains.
 func rekey(t *testing.T, rests func()) {
-	var r testnet.Rekeyed
+	var r demo.Rekeyed
 	dir := runDemo(t, "rekey", "Alice withdraws", rests, &r)
 	if !r.OK || len(r.FeesUSD) != 4 {
 		t.Errorf("ok %v, fees %v", r.OK, r.FeesUSD)
@@ -52,7 +52,7 @@ func rekey(t *testing.T, rests func()) {
 // theft has three of four operators combine their key shares and steal everything. Guardians prove the theft with their
 // own chain nodes and pay every depositor from all operators' bonds.
 func theft(t *testing.T, rests func()) {
-	var r testnet.Insured
+	var r demo.Insured
 	dir := runDemo(t, "insurance", "operators locked", rests, &r) // guardians wait for a state root, which comes once a minute
 	if r.ThievesGainUSD >= 0 {
 		t.Errorf("the thieves gained %.2f USD", r.ThievesGainUSD)

@@ -16,7 +16,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/tss"
 )
 

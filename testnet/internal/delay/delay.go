@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // At most chunksInFlight reads of up to chunkBytes are under way in each direction. At 150 ms that allows 6,800 small

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 func TestProxyDelaysBothDirectionsAndKeepsTheData(t *testing.T) {

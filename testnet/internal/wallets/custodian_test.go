@@ -7,7 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/custodian"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // bitcoinCoreCustodian has coffer custodian run take a coin into an empty wallet, which later returns it.
@@ -63,7 +63,7 @@ func (u *user) awaitPlacement(account, phase string) *client.Account {
 
 // setCustodianShare has three members vote for a share.
 func (u *user) setCustodianShare(bps string) {
-	control := func(i int) *client.Control { return client.NewControl(filepath.Join(u.net.Dir, testnet.NodeName(i))) }
+	control := func(i int) *client.Control { return client.NewControl(filepath.Join(u.net.Dir, host.NodeName(i))) }
 	said, err := control(0).Propose(u.ctx, client.Proposal{Kind: "set", Text: "test", Changes: []client.Setting{{Name: "custodian_share_bps", Value: bps}}})
 	u.check(err)
 	for i := 1; i < 3; i++ {

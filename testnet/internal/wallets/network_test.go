@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -75,7 +76,7 @@ func startNetwork(t *testing.T) *testnet.Network {
 	used := 0
 	n, err := testnet.Start(t.Context(), testnet.Options{
 		Dir: t.TempDir(), N: 4, M: 3, F: 1, Chains: []string{ledger.Bitcoin, ledger.Ethereum, ledger.ICP}, Escrow: true,
-		Self: binary, Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
+		Self: binary, Progress: host.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
 		Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
 			id, err := node.InitDrawn(dir, passphrase)
 			if err != nil {

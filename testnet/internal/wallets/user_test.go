@@ -14,7 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // patiently makes a command of coffer wait, but give its own explanation before the test would kill it.

@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 // wallet is a funded wallet of another program. A user has at most one of each program.
@@ -76,7 +77,7 @@ func (u *user) bitcoinCore() wallet {
 	return w
 }
 
-func (u *user) emptyBitcoinCore() (wallet, testnet.BitcoinRPC) {
+func (u *user) emptyBitcoinCore() (wallet, chainrpc.Bitcoin) {
 	daemon := u.startBitcoind()
 	u.run("bitcoin-cli", "createwallet", "own")
 	own := u.run("bitcoin-cli", "getnewaddress", "", "legacy")
@@ -92,10 +93,10 @@ func (u *user) relay(txid string) string {
 }
 
 // startBitcoind starts a node without peers, in the directory in which the user's bitcoin-cli looks for it.
-func (u *user) startBitcoind() testnet.BitcoinRPC {
-	port, err := testnet.PickPort(testnet.PortWish{Purpose: "bitcoind"})
+func (u *user) startBitcoind() chainrpc.Bitcoin {
+	port, err := host.PickPort(host.PortWish{Purpose: "bitcoind"})
 	u.check(err)
-	rpc := testnet.BitcoinRPC{URL: "http://" + testnet.Loopback(port), User: "user", Password: rand.Text()}
+	rpc := chainrpc.Bitcoin{URL: "http://" + host.Loopback(port), User: "user", Password: rand.Text()}
 	u.write(".bitcoin/bitcoin.conf", fmt.Sprintf(`regtest=1
 [regtest]
 networkactive=0
@@ -108,7 +109,7 @@ rpcport=%d
 rpcuser=%s
 rpcpassword=%s
 `, port, rpc.User, rpc.Password))
-	daemon, err := testnet.StartProc(u.ctx, testnet.ProcConfig{
+	daemon, err := host.StartProc(u.ctx, host.ProcConfig{
 		Name: "bitcoind", Path: "bitcoind", Args: []string{"-regtest"}, Dir: u.home, ReadyTimeout: hangLimit,
 		Ready: func(ctx context.Context) error { _, err := rpc.Height(ctx); return err },
 	})
@@ -118,7 +119,7 @@ rpcpassword=%s
 }
 
 // copyBlocks brings a node to the testnet's height.
-func (u *user) copyBlocks(to testnet.BitcoinRPC) {
+func (u *user) copyBlocks(to chainrpc.Bitcoin) {
 	from := u.net.Bitcoin.RPC()
 	tip, err := from.Height(u.ctx)
 	u.check(err)

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/bench"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/spf13/cobra"
 )
 
@@ -21,7 +22,7 @@ func newBenchCmd() *cobra.Command {
 }
 
 func newBenchSignCmd() *cobra.Command {
-	var b testnet.SignBench
+	var b bench.SignBench
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "sign", Short: "Benchmark threshold signing against tss-lib alone",
@@ -37,7 +38,7 @@ func newBenchSignCmd() *cobra.Command {
 		Example: "  coffer bench sign --json\n  coffer bench sign --rounds 10 --library 2",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			b.Progress = host.NewProgress(cmd.ErrOrStderr())
 			f, err := b.Run(cmd.Context())
 			if err != nil {
 				return err
@@ -80,7 +81,7 @@ func mean(xs []float64) float64 {
 }
 
 func newBenchRequestsCmd() *cobra.Command {
-	var b testnet.RequestBench
+	var b bench.RequestBench
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "requests", Short: "Benchmark request throughput against etcd, rqlite and Raft alone",
@@ -104,7 +105,7 @@ The first run builds etcd and rqlite at pinned versions, which takes several min
 			if b.Self, err = os.Executable(); err != nil {
 				return err
 			}
-			b.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			b.Progress = host.NewProgress(cmd.ErrOrStderr())
 			b.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 			f, err := b.Run(cmd.Context())
 			if err != nil {
@@ -133,7 +134,7 @@ The first run builds etcd and rqlite at pinned versions, which takes several min
 }
 
 func newBenchLimitsCmd() *cobra.Command {
-	var b testnet.LimitBench
+	var b bench.LimitBench
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "limits", Short: "Benchmark a client's latency while another client exhausts its limits",
@@ -150,7 +151,7 @@ signed within a minute.`,
 			if b.Self, err = os.Executable(); err != nil {
 				return err
 			}
-			b.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			b.Progress = host.NewProgress(cmd.ErrOrStderr())
 			b.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 			f, err := b.Run(cmd.Context())
 			if err != nil {
@@ -161,7 +162,7 @@ signed within a minute.`,
 			}
 			t := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
 			fmt.Fprintln(t, "MEDIAN / LONGEST (COUNT)\tALONE\tWITH THE GREEDY CLIENT")
-			cell := func(l testnet.Latency) string { return fmt.Sprintf("%.1f / %.1f ms (%d)", l.Median, l.Max, l.Count) }
+			cell := func(l bench.Latency) string { return fmt.Sprintf("%.1f / %.1f ms (%d)", l.Median, l.Max, l.Count) }
 			fmt.Fprintf(t, "read\t%s\t%s\n", cell(f.Alone.Reads), cell(f.Beside.Reads))
 			fmt.Fprintf(t, "signed request\t%s\t%s\n", cell(f.Alone.Requests), cell(f.Beside.Requests))
 			fmt.Fprintf(t, "payout signed and sent\t%s\t%s\n", cell(f.Alone.Payouts), cell(f.Beside.Payouts))

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/bench"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/spf13/cobra"
 )
 
 func newBenchIdleCmd() *cobra.Command {
-	var b testnet.IdleBench
+	var b bench.IdleBench
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "idle", Short: "Benchmark a node at rest against release 67cac61",
@@ -30,7 +31,7 @@ the release's program with --baseline.`,
 			if b.Self, err = os.Executable(); err != nil {
 				return err
 			}
-			b.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			b.Progress = host.NewProgress(cmd.ErrOrStderr())
 			f, err := b.Run(cmd.Context())
 			if err != nil {
 				return err

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/bench"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/spf13/cobra"
 )
 
@@ -21,7 +22,7 @@ var scaleParts = []string{"accounts", "withdrawals", "committees", "solana", "ic
 var quickScale = map[string]string{"accounts": "200", "probe": "3s", "withdrawals": "20", "solana": "20", "icp": "20", "committees": "3/4"}
 
 func newBenchScaleCmd() *cobra.Command {
-	var b testnet.ScaleBench
+	var b bench.ScaleBench
 	var parts, committees []string
 	var quick, asJSON bool
 	cmd := &cobra.Command{
@@ -75,7 +76,7 @@ a fork. A missed speed goal is reported, but is not a failure. It needs Linux an
 }
 
 // selectScale leaves in b the sizes of the selected parts.
-func selectScale(b *testnet.ScaleBench, parts, committees []string) error {
+func selectScale(b *bench.ScaleBench, parts, committees []string) error {
 	if len(parts) == 0 || slices.ContainsFunc(parts, func(p string) bool { return !slices.Contains(scaleParts, p) }) {
 		return cli.Usagef("--parts must name one or more of %s", strings.Join(scaleParts, ", "))
 	}
@@ -94,7 +95,7 @@ func selectScale(b *testnet.ScaleBench, parts, committees []string) error {
 		if badM != nil || badN != nil {
 			return cli.Usagef("--committees %q must have the form threshold/members, such as 3/4", text)
 		}
-		b.Committees = append(b.Committees, testnet.ScaleCommittee{M: m, N: n})
+		b.Committees = append(b.Committees, bench.Committee{M: m, N: n})
 	}
 	if err := b.Check(); err != nil {
 		return cli.Usagef("%v", err)
@@ -102,11 +103,11 @@ func selectScale(b *testnet.ScaleBench, parts, committees []string) error {
 	return nil
 }
 
-func runScale(cmd *cobra.Command, b testnet.ScaleBench, asJSON bool) (err error) {
+func runScale(cmd *cobra.Command, b bench.ScaleBench, asJSON bool) (err error) {
 	if b.Self, err = os.Executable(); err != nil {
 		return err
 	}
-	b.Out, b.Progress = cmd.OutOrStdout(), testnet.NewProgress(cmd.ErrOrStderr())
+	b.Out, b.Progress = cmd.OutOrStdout(), host.NewProgress(cmd.ErrOrStderr())
 	b.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	f, err := b.Run(cmd.Context())
 	if err != nil {

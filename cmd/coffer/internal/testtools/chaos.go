@@ -15,10 +15,9 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/internal/userfile"
-	"github.com/coffer-network/coffer/node/config"
-	"github.com/coffer-network/coffer/node/datadir"
-	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet/chaos"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/traitor"
 	"github.com/spf13/cobra"
 )
@@ -66,7 +65,7 @@ exact timing depends on the machine.`,
 			if c.Self, err = os.Executable(); err != nil {
 				return err
 			}
-			c.Progress = testnet.NewProgress(cmd.ErrOrStderr())
+			c.Progress = host.NewProgress(cmd.ErrOrStderr())
 			c.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 			r, err := c.Run(cmd.Context())
 			if err != nil {

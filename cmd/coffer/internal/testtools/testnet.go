@@ -2,6 +2,7 @@ package testtools
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,12 +19,14 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/demo"
+	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/spf13/cobra"
 )
 
 func newTestnetCmd() *cobra.Command {
 	var o testnet.Options
-	var demo demoFlag
+	var chosen demoFlag
 	var settings settingsFlag
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -80,33 +83,33 @@ flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 					return err
 				}
 			}
-			if o.Model, err = settings.model(o.Dir, demo); err != nil {
+			if o.Model, err = settings.model(o.Dir, chosen); err != nil {
 				return err
 			}
 			for i, c := range o.Chains {
 				o.Chains[i] = strings.ToLower(typed.Clean(c))
 			}
-			if demo == demoInsurance {
+			if chosen == demoInsurance {
 				o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
-				if o.Guardians, err = testnet.MakeGuardians(o.Dir); err != nil {
+				if o.Guardians, err = demo.MakeGuardians(o.Dir); err != nil {
 					return err
 				}
 			}
-			if o.Chains == nil && (demo == demoEscrow || demo == demoNetworks || demo == demoCustodians) {
+			if o.Chains == nil && (chosen == demoEscrow || chosen == demoNetworks || chosen == demoCustodians) {
 				o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
 			}
-			o.Escrow = o.Escrow || demo == demoEscrow
-			if demo == demoNetworks {
+			o.Escrow = o.Escrow || chosen == demoEscrow
+			if chosen == demoNetworks {
 				if rollups := testnet.RollupNames(); !slices.ContainsFunc(o.Chains, func(c string) bool { return slices.Contains(rollups, c) }) {
 					o.Chains = append(o.Chains, rollups[0])
 				}
 			}
-			o.Backups = demo == demoRecovery
-			o.Progress = testnet.NewProgress(cmd.ErrOrStderr())
-			if demo == demoLending {
+			o.Backups = chosen == demoRecovery
+			o.Progress = host.NewProgress(cmd.ErrOrStderr())
+			if chosen == demoLending {
 				o.Progress.Say("The demo takes about two minutes on two cores.")
 			}
-			if demo == demoEscrow || demo == demoCustodians {
+			if chosen == demoEscrow || chosen == demoCustodians {
 				o.Progress.Say("The demo takes about three minutes on two cores.")
 			}
 			o.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -118,60 +121,16 @@ flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 				n.Stop()
 				fmt.Fprintf(cmd.ErrOrStderr(), "The testnet has stopped. Resume it with: coffer testnet --dir %s\n", n.Dir)
 			}()
-			var printed error
-			switch demo {
-			case "":
+			if chosen == "" {
 				n.Describe(say)
 				return n.Wait(cmd.Context(), cmd.ErrOrStderr())
-			case demoInsurance:
-				var r testnet.Insured
-				if r, err = n.DemoTheft(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			case demoRekey:
-				var r testnet.Rekeyed
-				if r, err = n.DemoRekey(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			case demoNetworks:
-				var r testnet.Reconciled
-				if r, err = n.DemoNetworks(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			case demoEscrow:
-				var r testnet.Escrowed
-				if r, err = n.DemoEscrow(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			case demoCustodians:
-				var r testnet.Reimbursed
-				if r, err = n.DemoCustodians(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			case demoRecovery:
-				var r testnet.Recovered
-				if r, err = n.DemoRecovery(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
-			default:
-				var r testnet.Result
-				if r, err = n.Demo(cmd.Context(), say); asJSON {
-					printed = json.NewEncoder(out).Encode(r)
-				} else {
-					r.Print(out)
-				}
+			}
+			result, err := chosen.run(cmd.Context(), n, say)
+			var printed error
+			if asJSON {
+				printed = json.NewEncoder(out).Encode(result)
+			} else {
+				result.Print(out)
 			}
 			if printed == nil && err != nil {
 				return cli.AlreadyShown(fmt.Errorf("demo: %w", err))
@@ -190,7 +149,7 @@ flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
 	f.StringVar(&o.Notifier, "notifier", "", "URL of a hosted notifier for the web app to offer")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, --demo=custodians a custodian's theft, and --demo=recovery the loss of all disks")
+	f.Var(&chosen, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, --demo=custodians a custodian's theft, and --demo=recovery the loss of all disks")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd())
@@ -225,6 +184,25 @@ func (d *demoFlag) Set(text string) error {
 		*d = demoLending
 	}
 	return nil
+}
+
+// run runs the demo and prints its steps to say. The result is valid even if the demo fails.
+func (d *demoFlag) run(ctx context.Context, n *testnet.Network, say io.Writer) (interface{ Print(io.Writer) }, error) {
+	switch *d {
+	case demoInsurance:
+		return demo.Theft(ctx, n, say)
+	case demoRekey:
+		return demo.Rekey(ctx, n, say)
+	case demoNetworks:
+		return demo.Networks(ctx, n, say)
+	case demoEscrow:
+		return demo.Escrow(ctx, n, say)
+	case demoCustodians:
+		return demo.Custodians(ctx, n, say)
+	case demoRecovery:
+		return demo.Recovery(ctx, n, say)
+	}
+	return demo.Lending(ctx, n, say)
 }
 
 type controlFlags struct {
@@ -431,7 +409,7 @@ func (s *settingsFlag) Set(text string) error {
 
 // model returns the model genesis if the network in dir is new and is to have its settings, and nil
 // otherwise. An existing network keeps its settings, and the flag must not contradict them.
-func (s *settingsFlag) model(dir string, demo demoFlag) (*ledger.Genesis, error) {
+func (s *settingsFlag) model(dir string, chosen demoFlag) (*ledger.Genesis, error) {
 	asked := s.String()
 	stored, err := testnet.StoredSettings(dir)
 	switch {
@@ -439,7 +417,7 @@ func (s *settingsFlag) model(dir string, demo demoFlag) (*ledger.Genesis, error)
 		return nil, err
 	case stored != "" && asked != "" && asked != stored:
 		return nil, cli.Usagef("the testnet in %s was created with the %s settings, and cannot change to --settings %s: omit the flag to resume it, or pass a new --dir", dir, stored, asked)
-	case stored != "" || asked == testnet.SettingsRelaxed || asked == "" && demo != demoLending:
+	case stored != "" || asked == testnet.SettingsRelaxed || asked == "" && chosen != demoLending:
 		return nil, nil
 	}
 	g, err := operation.MainNetworkModel()

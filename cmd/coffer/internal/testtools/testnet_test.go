@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // The faucet and the price feed take what the other commands take.
@@ -96,7 +97,7 @@ func TestModelTestnetListsLitecoinOnlyOnRequest(t *testing.T) {
 	}
 	var members []ledger.Member
 	for i := range 4 {
-		name := testnet.NodeName(i)
+		name := host.NodeName(i)
 		members = append(members, ledger.Member{ID: ledger.MemberID{byte(i + 1)}, Name: name, Operator: name, Addr: fmt.Sprint("/ip4/127.0.0.1/tcp/", 7101+i)})
 	}
 	for _, height := range []uint64{0, 432} {
