@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // release is an earlier version of Coffer whose stored data this program must open.

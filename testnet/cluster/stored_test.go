@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // storedByTheFirstRelease opens a whole network directory that the first release left behind with payouts under way.
@@ -16,7 +17,7 @@ import (
 // Its user keeps the first release's program as a client until that listing.
 func storedByTheFirstRelease(t *testing.T, rests func()) {
 	old := released(t, firstRelease)
-	btcd, err := testnet.FindBTCD(t.Context(), testnet.NoProgress)
+	btcd, err := testnet.FindBTCD(t.Context(), host.NoProgress)
 	if err != nil {
 		t.Fatal(err)
 	}
