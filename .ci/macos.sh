@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 whole="./consensus/raftlog ./node/secret ./testnet/internal/processes ./tss/child"
-partly="./node ./testnet ./testnet/internal/host" tests='^Test(Proc|Picked|Control|FreeDisk)'
+partly="./node ./testnet ./testnet/host" tests='^Test(Proc|Picked|Control|FreeDisk)'
 case ${1:-} in
 cross) GOOS=darwin GOARCH=arm64 exec go list -export -test ./... >/dev/null ;;
 "") ;;

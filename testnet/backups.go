@@ -15,7 +15,8 @@ import (
 	"filippo.io/age"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet/host"
 )
 
@@ -31,7 +32,7 @@ func (n *Network) configureBackups(nodes int) error {
 		return err
 	}
 	for i := range nodes {
-		c, err := node.LoadConfig(n.NodeDir(i))
+		c, err := config.Load(n.NodeDir(i))
 		if err != nil {
 			return err
 		}
@@ -84,7 +85,7 @@ func (n *Network) Recover(ctx context.Context, flags map[int][]string) error {
 
 func (n *Network) recoverNode(ctx context.Context, i int, flags []string) error {
 	args := slices.Concat([]string{"node", "recover", "--dir", n.NodeDir(i), "--passphrase-file", n.PassphraseFile(), "--yes"}, flags)
-	if _, err := node.LoadGenesis(n.NodeDir(i)); err != nil {
+	if _, err := datadir.LoadGenesis(n.NodeDir(i)); err != nil {
 		backups, _ := fs.Glob(os.DirFS(n.backupDir(i)), "*.backup") // The pattern is valid, and the names sort by time.
 		if len(backups) == 0 {
 			return fmt.Errorf("%s has no backup in %s", host.NodeName(i), n.backupDir(i))

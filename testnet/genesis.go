@@ -7,7 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
@@ -109,10 +109,10 @@ func pool(asset string, base, opt, s1, s2, rf, ltv, lt uint64) ledger.PoolParam 
 }
 
 // nodeConfig is what differs from node to node.
-func nodeConfig(dir string, peer, api, operator int, btc chainrpc.Bitcoin, ethURL, pricesURL string) node.Config {
-	c := node.Config{
+func nodeConfig(dir string, peer, api, operator int, btc chainrpc.Bitcoin, ethURL, pricesURL string) config.Config {
+	c := config.Config{
 		Dir: dir, Listen: peerAddr(host.LoopbackIP, peer), API: host.Loopback(api), Operator: host.Loopback(operator),
-		Chains: []node.ChainConfig{
+		Chains: []config.ChainConfig{
 			{Name: ledger.Bitcoin, URL: btc.URL, User: btc.User, Password: btc.Password},
 			{Name: ledger.Ethereum, URL: ethURL},
 		},

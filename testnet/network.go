@@ -24,6 +24,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/web"
 	"github.com/ethereum/go-ethereum/common"
@@ -199,7 +201,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 			return nil, err
 		}
 	}
-	if n.Genesis, err = node.LoadGenesis(n.NodeDir(0)); err != nil {
+	if n.Genesis, err = datadir.LoadGenesis(n.NodeDir(0)); err != nil {
 		return nil, err
 	}
 	if n.Backups {

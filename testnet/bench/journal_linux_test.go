@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet/host"
 )
 
@@ -88,7 +89,7 @@ func BenchmarkJournal(b *testing.B) {
 // switchJournals gives every member a new journal, and makes a payout that waits for their first snapshots.
 func (n *scaleNet) switchJournals(ctx context.Context, d *journalDestination, round int) error {
 	for i := range n.Nodes {
-		cfg, err := node.LoadConfig(n.NodeDir(i))
+		cfg, err := config.Load(n.NodeDir(i))
 		if err != nil {
 			return err
 		}

@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-
-	"github.com/coffer-network/coffer/node/config"
 )
 
 // usage is what a process has consumed, according to Linux.

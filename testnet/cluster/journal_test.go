@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/keybackup"
 	"github.com/coffer-network/coffer/testnet/host"
 )
 
