@@ -126,3 +126,27 @@ func TestSuspendedDepositPaysForALiquidation(t *testing.T) {
 		t.Errorf("the suspended balance went from %+v to %+v", before, after)
 	}
 }
+
+func TestUnfinalDepositPaysForNoLiquidation(t *testing.T) {
+	NeedsRules(t, 6)
+	c, debtor, _ := Lent(t)
+	c.Accepts(debtor, c.Payout(address.ActionBorrow, "btc", "80000000", PayeeBTC(1), "10000"))
+	c.Settle()
+	liquidator := ETHWallet(9)
+	deposit := c.InflowTo(c.Open(liquidator), "btc", PurposeSupply, "20000000")
+	deposit.Height = At(&c.State.Tips, Bitcoin).Height - 1
+	c.All(KindInflow, deposit)
+	for range 6 { // The jump is suspect for a minute.
+		c.Prices("11800000000000", "250000000000", "100000000")
+	}
+	g := c.State.Grammar()
+	liquidate := address.Command{
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(AccountOf(c, debtor))), Pool: "btc", CollateralPool: USDTPool,
+		Amount: g.Amount("btc", "10000000"), MaxFee: g.Amount(USDTPool, "0"),
+	}
+	if code := c.Ask(liquidator, liquidate); code != NotFinal {
+		t.Fatalf("a liquidation with a deposit that has two confirmations: %s", code)
+	}
+	c.Mine(Bitcoin, 12)
+	c.Accepts(liquidator, liquidate)
+}
