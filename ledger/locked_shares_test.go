@@ -187,7 +187,7 @@ func (m *comingLoss) unminedWithdrawal(u MarketUser, coins float64) (fail func()
 
 // The other lenders have borne all of the loss, so version 5 charges it twice.
 func TestPlannedWithdrawalThatFailsAfterALoss(t *testing.T) {
-	for version, treasury := range map[uint64]int{5: 1_111, NewestRules: 0} {
+	for version, treasury := range map[uint64]int{5: 1_111, ledger.NewestRules: 0} {
 		m := newComingLoss(t, version)
 		fail := m.unminedWithdrawal(m.small, 9_999)
 		m.book()

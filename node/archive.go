@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -18,17 +16,6 @@ const (
 	// fetchArchiveEvery is the time between two attempts to fill the archive's gaps.
 	fetchArchiveEvery = 10 * time.Second
 )
-
-// WriteArchiveSegment adds a segment to the archive of the stopped node in dir, and returns the head that
-// follows before. It is meant for benchmarks. A node serves the segment only if its ledger's
-// State.Archive is that head or a later one.
-func WriteArchiveSegment(dir string, before ledger.ArchiveHead, g *ledger.Segment) (ledger.ArchiveHead, error) {
-	head, err := archive.Write(filepath.Join(dir, archiveDir), before, g)
-	if err != nil {
-		return before, fmt.Errorf("write segment %d of the archive: %w", g.Number, err)
-	}
-	return head, nil
-}
 
 // serveArchive answers the peers' requests for segments.
 func serveArchive(peers *p2p.Host, store *archive.Store) {

@@ -124,7 +124,7 @@ func (v view) payoutList(id ledger.AccountID) *client.PayoutList {
 }
 
 // loan is an account's simple loan, nil for an ordinary account.
-func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
+func (v view) loan(a ledger.Account, seen ...client.Sighting) *client.Loan {
 	l, ok := v.Loans.Get(a.ID)
 	if !ok {
 		return nil
@@ -185,7 +185,7 @@ var inflowStates = map[ledger.InflowState]struct{ name, status string }{
 	ledger.InflowLost:     {"LOST", failed},
 }
 
-func (v view) inflow(f ledger.Inflow, seen ...Sighting) client.Inflow {
+func (v view) inflow(f ledger.Inflow, seen ...client.Sighting) client.Inflow {
 	st := inflowStates[f.State]
 	if f.State == ledger.InflowCredited && f.Outflow != 0 {
 		st.status = completed // credited, and swept into the hot address

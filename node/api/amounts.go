@@ -101,7 +101,7 @@ func (v view) resolveMax(c *address.Command, amount string) string {
 
 // shortfall returns the amount that has to be sent because a deposit is too small to count. It is nil
 // unless the deposit is held up by its size.
-func (v view) shortfall(f ledger.Inflow, seen ...Sighting) *client.Short {
+func (v view) shortfall(f ledger.Inflow, seen ...client.Sighting) *client.Short {
 	switch {
 	case f.State == ledger.InflowWaiting && !ledger.IsUTXO(f.Chain): // A further coin would not help this one.
 		return v.waitingShortfall(f, v.sighted(seen))

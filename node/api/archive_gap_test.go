@@ -63,7 +63,7 @@ func TestTheClientListsAnOpenPayoutDuringAGap(t *testing.T) {
 	account := w.borrower()
 	w.archiveAll()
 	open := w.borrowUSDT(account)
-	srv := httptest.NewServer(api.New(pinned{w.Cluster, w.View()}, api.Config{History: w.History()}))
+	srv := httptest.NewServer(api.New(pinned{w.Cluster, w.View(), nil}, api.Config{History: w.History()}))
 	defer srv.Close()
 	c := check(client.New(srv.URL, nil))(t)
 	if l := check(c.Activities(w.ctx, account, "", 50))(t); len(l.Activities) != 1 || l.Activities[0].Outflow != open || l.Next == "" {

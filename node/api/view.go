@@ -89,7 +89,7 @@ func (v view) keys() []client.Key {
 
 // health sums up an account, with a line for every pool. The amounts to send take into account
 // what this node has seen of its deposits.
-func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
+func (v view) health(a ledger.Account, seen ...client.Sighting) client.Health {
 	positions, h := v.PositionOf(a.ID)
 	out := client.Health{
 		Collateral: h.CollValue.String(), Debt: h.DebtValue.String(), Borrowable: h.Borrowable.String(),

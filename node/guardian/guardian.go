@@ -145,14 +145,6 @@ func Open(dir string) (*Guardian, error) {
 // Books returns the guardian's snapshot of the ledger, or nil if it has none yet.
 func (g *Guardian) Books() *ledger.State { return g.books }
 
-// Members returns the members in the guardian's snapshot.
-func (g *Guardian) Members() []ledger.Member {
-	if g.books == nil {
-		return nil
-	}
-	return g.books.Epoch().Members
-}
-
 func (g *Guardian) at(name string) string { return filepath.Join(g.dir, name) }
 
 func writeJSON(path string, v any) error {

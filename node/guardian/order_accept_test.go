@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // continueAfterSlash settles a slash, and has the members lock new bonds for a different set of the
@@ -61,7 +62,7 @@ func TestRenewalSlashReturnAndLateClaimInTurn(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	early, late := c.supply(wholeCoin), c.supply(wholeCoin)
 	c.lose()
-	renewal, _, err := c.guardians[0].NewRoll(t.Context(), c.memberID(3))
+	renewal, _, err := c.guardians[0].NewHandover(t.Context(), c.memberID(3), address.BondTerms{})
 	c.ok(err)
 	c.execute(renewal, 0, 1)
 	c.chain.mine(6)
@@ -122,7 +123,7 @@ func TestRenewalBeforeAnAcceptedRootProtectsNoBonds(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin/8)
 	who := c.supply(wholeCoin)
 	c.lose()
-	renewal, _, err := c.guardians[0].NewRoll(t.Context(), c.memberID(0))
+	renewal, _, err := c.guardians[0].NewHandover(t.Context(), c.memberID(0), address.BondTerms{})
 	c.ok(err)
 	c.execute(renewal, 0, 1)
 	c.Params(func(p *ledger.Params) { p.GuardianQuorum = 3 })

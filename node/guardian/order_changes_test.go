@@ -74,7 +74,7 @@ func TestRenewalReachesTheBondOfTheEarlierSet(t *testing.T) {
 	c.snapshot()
 	c.look()
 	c.chooseEarlierSet(0)
-	_, pays, err := c.guardians[0].NewRoll(t.Context(), c.memberID(0))
+	_, pays, err := c.guardians[0].NewHandover(t.Context(), c.memberID(0), address.BondTerms{})
 	if c.ok(err); pays[0].To != old {
 		t.Errorf("the order renews the fresh coin of %d sats, and not the old bond of one bitcoin", pays[0].Sats)
 	}
@@ -129,7 +129,7 @@ func TestAnUnseatedNewcomerGetsTheirBondBack(t *testing.T) {
 	if _, ok := g.MemberNamed(in.Name); !ok {
 		t.Error("the commands roll and return cannot name the newcomer")
 	}
-	if _, _, err := g.NewRoll(t.Context(), in.ID); err != nil {
+	if _, _, err := g.NewHandover(t.Context(), in.ID, address.BondTerms{}); err != nil {
 		t.Errorf("renewal: %v", err)
 	}
 	if newcomer, member := c.clear(4), c.clear(3); newcomer != wholeCoin || member != wholeCoin {

@@ -76,7 +76,7 @@ func TestRenewalCannotPassForTheFirstSlash(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who := c.supply(wholeCoin)
 	c.lose()
-	renewal, _, err := c.guardians[0].NewRoll(t.Context(), c.memberID(0))
+	renewal, _, err := c.guardians[0].NewHandover(t.Context(), c.memberID(0), address.BondTerms{})
 	c.ok(err)
 	c.execute(renewal, 0, 1)
 	c.chain.mine(6)

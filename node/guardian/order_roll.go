@@ -15,13 +15,9 @@ import (
 	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
-// NewRoll creates the order that renews a member's bonds, so that they count for another 60 days.
-// It also works after a theft, where it keeps bonds from opening during a dispute.
-func (g *Guardian) NewRoll(ctx context.Context, member ledger.MemberID) (*Order, []Payment, error) {
-	return g.NewHandover(ctx, member, address.BondTerms{})
-}
-
-// NewHandover is NewRoll for the bonds of former guardians, which it pays to the present ones, whom the caller names.
+// NewHandover creates the order that renews a member's bonds, so that they count for another 60 days. It also works after a
+// theft, where it keeps bonds from opening during a dispute. Unless to is zero, it pays the bonds of former guardians to the
+// present ones, whom to names.
 func (g *Guardian) NewHandover(ctx context.Context, member ledger.MemberID, to address.BondTerms) (*Order, []Payment, error) {
 	return g.newOrder(ctx, func(r *bondRecord, set address.BondTerms) (*Order, []Payment, error) {
 		coins := slices.DeleteFunc(r.unspent(set), func(c coin) bool { return c.Member != member })

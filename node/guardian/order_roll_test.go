@@ -13,7 +13,7 @@ func TestRenewedBondsRemainSlashable(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who := c.supply(3*wholeCoin + wholeCoin/2)
 	renew := func(member int) {
-		o, _, err := c.guardians[0].NewRoll(t.Context(), c.memberID(member))
+		o, _, err := c.guardians[0].NewHandover(t.Context(), c.memberID(member), address.BondTerms{})
 		c.ok(err)
 		costly := c.throughFile(o)
 		costly.Fee *= 51
@@ -43,11 +43,11 @@ func TestRenewalCannotHideOrDivertABond(t *testing.T) {
 	c := newBondedCluster(t, ledger.MinBondSats)
 	c.snapshot()
 	g := c.guardians[0]
-	_, _, err := g.NewRoll(t.Context(), c.memberID(0))
+	_, _, err := g.NewHandover(t.Context(), c.memberID(0), address.BondTerms{})
 	c.failsWith(err, "less than the smallest bond")
 
 	c.chain.fund(c.script(c.bondAddress(0)), wholeCoin)
-	o, pays, err := g.NewRoll(t.Context(), c.memberID(0))
+	o, pays, err := g.NewHandover(t.Context(), c.memberID(0), address.BondTerms{})
 	c.ok(err)
 	checked, err := g.check(o)
 	c.ok(err)

@@ -189,7 +189,7 @@ func (c *insuredCluster) runUntil(day time.Duration) {
 
 func (c *insuredCluster) renew(member ledger.MemberID) {
 	c.t.Helper()
-	o := c.order(c.guardians[0].NewRoll(c.t.Context(), member))
+	o := c.order(c.guardians[0].NewHandover(c.t.Context(), member, address.BondTerms{}))
 	c.execute(o)
 	c.renewals, c.feeSats = c.renewals+1, c.feeSats+o.Fee
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/coffer-network/coffer/node/config"
 )
 
 // usage is what a process has consumed, according to Linux.
@@ -85,7 +87,7 @@ func (n *scaleNet) sessions(ctx context.Context, outcome string) (count int, err
 // metric returns the sum of those series of a member's metric that have a label, or of all if label is empty.
 func (n *scaleNet) metric(ctx context.Context, member int, name, label string) (float64, error) {
 	dir := n.NodeDir(member)
-	cfg, err := node.LoadConfig(dir)
+	cfg, err := config.Load(dir)
 	if err != nil {
 		return 0, err
 	}

@@ -45,7 +45,7 @@ func (r *chaosRun) honestCommand(i int) []string {
 func (r *chaosRun) prepareTrouble(ctx context.Context) error {
 	r.troubled = true
 	for i, np := range r.net.Nodes {
-		cfg, err := node.LoadConfig(r.net.NodeDir(i))
+		cfg, err := config.Load(r.net.NodeDir(i))
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/config"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/host"
 	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
@@ -52,8 +53,8 @@ func litecoinLoan(t *testing.T, _ func()) {
 	stop := sync.OnceFunc(func() { interrupt(t, first, dir) })
 	defer stop()
 	n := &litecoinNet{rollupNet: newRollupNet(t, ctx, dir)}
-	endpoints := orFail(node.LoadConfig(filepath.Join(dir, "node-1")))(t).Chains
-	e := endpoints[slices.IndexFunc(endpoints, func(c node.ChainConfig) bool { return c.Name == ledger.Litecoin })]
+	endpoints := orFail(config.Load(filepath.Join(dir, "node-1")))(t).Chains
+	e := endpoints[slices.IndexFunc(endpoints, func(c config.ChainConfig) bool { return c.Name == ledger.Litecoin })]
 	n.rpc = chainrpc.Bitcoin{URL: e.URL, User: e.User, Password: e.Password}
 	n.fund = func(to string, coins uint64) {
 		n.run(nil, "testnet", "faucet", "LTC", to, fmt.Sprint(coins), "--dir", dir)
@@ -103,9 +104,9 @@ func litecoinByVote(t *testing.T, _ func()) {
 
 	for i := range 4 {
 		home := filepath.Join(dir, host.NodeName(i))
-		config := orFail(node.LoadConfig(home))(t)
-		config.Chains = append(config.Chains, ltc.Endpoint())
-		if err := config.Save(); err != nil {
+		settings := orFail(config.Load(home))(t)
+		settings.Chains = append(settings.Chains, ltc.Endpoint())
+		if err := settings.Save(); err != nil {
 			t.Fatal(err)
 		}
 		n.run(nil, "node", "reload", "--dir", home)

@@ -4,7 +4,7 @@
 // its clock and its part in key generation honestly, so that it remains an active member. A
 // [Saboteur] attests honestly and attacks Raft or the signing protocol instead.
 //
-// Package node allows these members only on test networks (see node.Traitor).
+// Package node allows these members only on test networks (see config.Traitor).
 package traitor
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/host"
 )
 
-// Traitor is a node.Traitor.
+// Traitor is a config.Traitor.
 type Traitor struct {
 	told map[ledger.Hash]bool // true attestations whose false version has been sent
 }

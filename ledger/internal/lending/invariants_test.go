@@ -130,7 +130,7 @@ func randomOp(r *rapid.T, s *fixture, who, pool string, amount fixed.Int) (strin
 		open(s, core.Outflow{Kind: core.OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return "withdraw", code
 	case "claim":
-		gross, code := s.state().claim(who, pool)
+		gross, code := s.state().ClaimUpTo(who, pool, fixed.Max)
 		open(s, core.Outflow{Kind: core.OutflowRefund, Account: who, Asset: pool, Gross: gross})
 		return op, code
 	case "price":

@@ -194,12 +194,8 @@ func (s *State) payDebt(id core.AccountID, pool string, amount fixed.Int) (burnt
 	return burnt, paid, s.Store(&c, a, at, p)
 }
 
-// claim reserves an account's whole suspended balance for a payout (spec: lending §6.3).
-func (s *State) claim(id core.AccountID, asset string) (amount fixed.Int, code core.Code) {
-	return s.ClaimUpTo(id, asset, fixed.Max)
-}
-
-// ClaimUpTo is claim limited to an amount. The rest remains claimable.
+// ClaimUpTo reserves at most an amount of an account's suspended balance for a payout (spec: lending §6.3). The rest
+// remains claimable.
 func (s *State) ClaimUpTo(id core.AccountID, asset string, most fixed.Int) (amount fixed.Int, code core.Code) {
 	s.Sync()
 	p, ok := s.Pools.Get(asset)

@@ -158,14 +158,14 @@ func TestSuspenseAndClaim(t *testing.T) {
 		}
 		return code
 	})
-	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().claim("bob", "btc"); return code })
+	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().ClaimUpTo("bob", "btc", fixed.Max); return code })
 	var o core.Outflow
 	want(t, s, core.OK, func(s *fixture) core.Code {
-		amount, code := s.state().claim("alice", "btc")
+		amount, code := s.state().ClaimUpTo("alice", "btc", fixed.Max)
 		o = open(s, core.Outflow{Kind: core.OutflowRefund, Account: "alice", Asset: "btc", Gross: amount})
 		return code
 	})
-	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().claim("alice", "btc"); return code })
+	want(t, s, core.InsufficientBalance, func(s *fixture) core.Code { _, code := s.state().ClaimUpTo("alice", "btc", fixed.Max); return code })
 	want(t, s, core.OK, func(s *fixture) core.Code {
 		code := s.state().OutflowFail(o)
 		o.State = core.Refunded

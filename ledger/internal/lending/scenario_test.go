@@ -166,7 +166,7 @@ func (sc *scenario) intent(op, user string, f fields) (any, core.Code) {
 		burnt := must(fixed.Sub(held, s.state().SupplyShares(user, f.str("pool"))))
 		return sc.outflow(core.Outflow{Kind: core.OutflowWithdraw, Account: user, Asset: f.str("pool"), Gross: gross}, burnt), core.OK
 	case "claim":
-		gross, code := s.state().claim(user, f.str("pool"))
+		gross, code := s.state().ClaimUpTo(user, f.str("pool"), fixed.Max)
 		return sc.outflow(core.Outflow{Kind: core.OutflowRefund, Account: user, Asset: f.str("pool"), Gross: gross}, fixed.Int{}), code
 	case "liquidate":
 		if all {
