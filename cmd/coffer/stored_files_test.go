@@ -168,7 +168,10 @@ func (s storedFiles) followsRotation(file, flags string) {
 func (s storedFiles) rotatedWallet(file string) {
 	s.printsAsReleased("wallet show --json --file "+file, s.printed.RotatedWallet)
 	s.upgrade()
+	s.open("btc")
 	s.RekeyUnannounced() // Only a wallet that already has the new keys accepts them.
+	s.Wait(0)
+	s.fails("deposit-address btc", "repin")
 	s.succeeds("account open --file " + file)
 	s.succeeds("deposit-address btc --file " + file)
 }

@@ -154,6 +154,7 @@ func (w storedWriter) run(line string) []byte {
 // start runs a server until it has printed its first line.
 func (w storedWriter) start(line string) {
 	cmd := w.command(line)
+	cmd.Stderr = w.t.Output()
 	stdout, err := cmd.StdoutPipe()
 	w.check(err)
 	w.check(cmd.Start())
