@@ -72,6 +72,9 @@ else
 	bash sdk/test/readme.sh install "$tmp/readme"
 fi
 
+step "type-check the SDK's examples of this and the last release"
+COFFER_SDK=1 go test -count=1 -run '^TestSDKExamples$' ./internal/compat
+
 step "run the SDK through hostile histories"
 COFFER_SDK=1 go test -count=1 -run '^Test(PaymentsOfThe)?SDK' ./node/api/client
 
