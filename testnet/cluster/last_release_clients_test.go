@@ -25,7 +25,7 @@ import (
 
 const (
 	// deniedUSDT is the amount of the loans that denyingProxy reports as rejected.
-	deniedUSDT = "11"
+	deniedUSDT = "500"
 
 	oldClientsPayee = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"
 )
@@ -63,7 +63,7 @@ func TestLastReleaseClients(t *testing.T) {
 	c.cli(0, "testnet", "faucet", "BTC", opened.Supply.Address, "0.1", "--dir", c.dir)
 	c.cli(0, "testnet", "mine", "6", "--dir", c.dir)
 
-	borrower := c.borrowsTwice("37400") // This is almost the most that 1 BTC allows.
+	borrower := c.borrowsTwice("36900") // Together, they are almost the most that 1 BTC allows.
 	c.step("the command line has paid twice")
 
 	c.until("the loan is paid", func() bool {

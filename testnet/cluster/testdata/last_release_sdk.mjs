@@ -52,13 +52,13 @@ const { account: loan } = await request({
 await send(own, 'btc', 'supply', '0.1')
 await send(loan, 'btc', 'supply', (await account(c, loan)).loan.deposit.amount)
 
-await until('the account can borrow', async () => Number((await usdt(own)).maxBorrow) > 100)
+await until('the account can borrow', async () => Number((await usdt(own)).maxBorrow) > 2000)
 await assert.rejects(borrow(deniedAmount), { code: 'PAUSED' })
-await assert.rejects(borrow('20'), { code: 'ALREADY_DONE' })
-const second = await borrow('20')
+await assert.rejects(borrow('600'), { code: 'ALREADY_DONE' })
+const second = await borrow('600')
 
 await until('the loan is paid', async () => paid((await account(c, loan)).loan.outflow))
 await send(loan, 'usdt.eth', 'repay', (await usdt(loan)).fullRepay)
 await until('the loan is repaid', async () => Number((await usdt(loan)).owed) === 0)
 await until('the second payment is made', () => paid(second.outflow))
-assert.equal(Math.floor((await usdt(own)).owed), Number(deniedAmount) + 20)
+assert.equal(Math.floor((await usdt(own)).owed), Number(deniedAmount) + 600)
