@@ -19,7 +19,7 @@ done
 # The long tests run too, except those that -short leaves out.
 export COFFER_LONG=1
 # testnet/sim is one goroutine.
-others=$(go list ./node/... ./chains/... | grep -v -e /node/internal/)
+others=$(go list ./node/... ./chains/... | grep -v /node/internal/)
 
 # These packages run many goroutines in virtual time. The timers of a synctest bubble share one context of the detector,
 # which crashes if two threads fire timers that are already due (see golang/go#78156). One thread avoids that, and the

@@ -5,5 +5,5 @@
 // open release has exactly that name in backticks. The table in breaks_test.go shows the names of every kind.
 //
 // Commands, node.toml, metrics and the public API are compared through their generated references, which the tests of
-// cmd/coffer, node/internal/config, node and node/api keep current. Everything else is read from the source code.
+// cmd/coffer, node/config, node and node/api keep current. Everything else is read from the source code.
 package compat

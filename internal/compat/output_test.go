@@ -59,8 +59,8 @@ func jsonSections(tr *tree) (found []string) {
 	return found
 }
 
-// printedFields returns the fields of the structs that each command can pass to Show or Encode. They are read from the
-// source, because sample output would omit empty fields.
+// printedFields returns the fields of the structs that each command can pass to Show or Encode, and the keys of its
+// maps. They are read from the source, because sample output would omit empty fields.
 func printedFields(t *testing.T, tr *tree) map[string]inventory {
 	type function struct {
 		*ast.FuncDecl
@@ -87,6 +87,7 @@ func printedFields(t *testing.T, tr *tree) map[string]inventory {
 			continue
 		}
 		fields := inventory{}
+		var shown types.Type // the type that was printed last
 		reached := []types.Object{constructor}
 		for i := 0; i < len(reached); i++ {
 			f := functions[reached[i]]
@@ -97,11 +98,20 @@ func printedFields(t *testing.T, tr *tree) map[string]inventory {
 					if functions[used].FuncDecl != nil && len(constructors[used]) == 0 && !slices.Contains(reached, used) {
 						reached = append(reached, used)
 					}
+				case *ast.CompositeLit:
+					maps.Copy(fields, mapKeys(node, f.info))
 				case *ast.CallExpr:
 					method, ok := node.Fun.(*ast.SelectorExpr)
 					if ok && (method.Sel.Name == "Show" || method.Sel.Name == "Encode") && len(node.Args) > 0 {
-						if typ := f.info.TypeOf(node.Args[0]); typ != nil {
-							maps.Copy(fields, encodedFields(typ, "json"))
+						if shown = f.info.TypeOf(node.Args[0]); shown != nil {
+							maps.Copy(fields, encodedFields(shown, "json"))
+						}
+					}
+				case *ast.ReturnStmt: // An interface that is printed has the fields of the values that are returned as one.
+					if len(node.Results) == 1 && shown != nil && types.IsInterface(shown) {
+						results, ok := f.info.TypeOf(node.Results[0]).(*types.Tuple)
+						if ok && types.AssignableTo(results.At(0).Type(), shown) {
+							maps.Copy(fields, encodedFields(results.At(0).Type(), "json"))
 						}
 					}
 				}
@@ -112,6 +122,20 @@ func printedFields(t *testing.T, tr *tree) map[string]inventory {
 		}
 	}
 	return printed
+}
+
+// mapKeys returns the constant keys of a literal of type map[string]any.
+func mapKeys(literal *ast.CompositeLit, info *types.Info) inventory {
+	keys := inventory{}
+	if literal.Type == nil || types.ExprString(literal.Type) != "map[string]any" {
+		return keys
+	}
+	for _, element := range literal.Elts {
+		if pair := element.(*ast.KeyValueExpr); info.Types[pair.Key].Value != nil && info.TypeOf(pair.Value) != nil {
+			keys[constant.StringVal(info.Types[pair.Key].Value)] = encodedKind(info.TypeOf(pair.Value))
+		}
+	}
+	return keys
 }
 
 // commandsMadeBy returns the commands whose cobra.Command a function creates. It recognizes them by their short descriptions.
@@ -143,7 +167,7 @@ var literalKinds = []struct {
 	{"coffer custodian run --json .event=", commandsPage, `^internal/custodian/`, `(?m)^\t[A-Z]\w+ += "(\w+)"`},
 	{"", `^docs/build/`, `^(ledger|node)/.*\.go$`, `"([a-z]+(?:-[a-z]+)+)"`}, // the kinds of events, history rows and alerts
 	{"webhook .", `^docs/build/webhooks`, `^node/alert/`, `json:"(\w+)`},
-	{"screening .", settingsPage, `^node/internal/policy/`, `json:"(\w+)`},
+	{"screening .", settingsPage, `^node/(internal/)?policy/`, `json:"(\w+)`},
 }
 
 func (b breaks) literals(t *testing.T, old, now *tree) {

@@ -63,7 +63,7 @@ func TestLiquidatorFillsAFloatOfferWithinItsLimits(t *testing.T) {
 	h.expect(1)
 }
 
-func TestLiquidatorOfAnEarlierProgramIgnoresFloatOffers(t *testing.T) {
+func TestLiquidatorWithoutOnRefillIgnoresFloatOffers(t *testing.T) {
 	h := newFloatHunt(t)
 	h.bot.OnRefill = nil
 	h.before(func(r *http.Request) {
