@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -34,6 +35,15 @@ var (
 	lastRelease = releases[len(releases)-1]
 )
 
+// hasGuardians reports whether the release has the guardian commands, which came with 0.2.0.
+func (r release) hasGuardians() bool { return r.rules >= 2 }
+
+// guardsAllChains reports whether the release's guardians check prices and chains other than Bitcoin, as from 0.4.0 on.
+func (r release) guardsAllChains() bool { return r.rules >= 4 }
+
+// hasJournal reports whether the release's nodes can write a journal, which came with 0.5.0.
+func (r release) hasJournal() bool { return r.rules >= 5 }
+
 // released returns the program of a release. On first use, it builds it from the repository's history into the user's
 // cache directory. If the clone lacks that commit, the test is skipped, except in CI.
 func released(t *testing.T, r release) string {
@@ -46,6 +56,20 @@ func released(t *testing.T, r release) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// shareChainNodes has the testnets of earlier releases use this checkout's chain nodes. Otherwise each release would
+// build its own, for which the first needs its source code.
+func shareChainNodes(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, find := range chainNodes {
+		if err := os.Symlink(orFail(find(t.Context(), host.NoProgress))(t), filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	t.Setenv("BTCD", filepath.Join(dir, "coffer-btcd"))
 }
 
 // copyProgram replaces a program by renaming, so that a running process keeps its file.

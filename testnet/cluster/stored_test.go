@@ -3,18 +3,18 @@ package cluster
 import (
 	"context"
 	"flag"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/coffer-network/coffer/testnet/host"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // storedByTheFirstRelease opens a whole network directory that the first release left behind with payouts under way.
 // The network pays under rules version 1, votes directly for the newest rules, pays again and lists a further chain.
-// Its user keeps the first release's program as a client until that listing.
 func storedByTheFirstRelease(t *testing.T, rests func()) {
 	old := released(t, firstRelease)
 	btcd, err := testnet.FindBTCD(t.Context(), host.NoProgress)
@@ -33,57 +33,145 @@ func storedByTheFirstRelease(t *testing.T, rests func()) {
 	c.step("the first release leaves its directory")
 
 	u.opens(backup)
-	c.program = old
 	rests() // for confirmations and the delays of votes
 	u.newRules(1, 2, 3)
 	u.refused(4, old)
 	c.balanced(3)
 	u.calm()
 
-	c.program = binary
 	c.takesICP()()
 	interrupt(t, u.net, c.dir)
 }
 
 var storedSamples = flag.String("stored", "", "directory with an archive testnet-COMMIT.tar.zst for each release, for TestStoredSamples")
 
-// TestStoredSamples opens the directory that `coffer testnet --demo --dir` of each release left behind.
-// The network pays under its own rules, votes for the newest ones and pays again.
+// TestStoredSamples opens what each release stored. It begins with the directory that `coffer testnet --demo --dir` of
+// that release left behind. The release then resumes that network to write the kinds of data that a demo lacks.
 func TestStoredSamples(t *testing.T) {
 	if *storedSamples == "" {
 		t.Skip("needs the archives of stored test networks: give -stored DIR")
 	}
+	shareChainNodes(t)
 	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) {
-			u := &upgrade{from: r}
-			u.change = depositedIn(t, func(ctx context.Context, dir string) {
-				unpack(t, filepath.Join(*storedSamples, "testnet-"+r.commit[:7]+".tar.zst"), dir)
-				u.net = up(t, ctx, binary, dir)
-			})
-			if r.rules >= 4 {
-				u.loan = "50" // These demos use the model genesis, with its minimum loan.
+			t.Run("demo", func(t *testing.T) { replayDemo(t, r) })
+			t.Run("upgrade", func(t *testing.T) { writeSample(t, r, r.hasGuardians()).upgradeInPlace() })
+			if r.hasJournal() {
+				t.Run("recovery", func(t *testing.T) { writeSample(t, r, false).recoverFromJournals() })
 			}
-			u.lent()
-			if r != firstRelease { // Its networks have only Bitcoin and Ethereum.
-				u.supplyNumbered()
-			}
-			u.asks(1)
-			u.paid(2)
-			u.step("it pays under the stored rules")
-			u.newRules(1, 2, 3)
-			u.balanced(3) // This includes the payouts that the release made.
-			for i := range u.at {
-				u.cli(0, "key", "audit", "--dir", u.home(i+1))
-			}
-			u.stay(0)
-			u.calm()
-			interrupt(t, u.net, u.dir)
 		})
 	}
 }
 
-func unpack(t *testing.T, archive, dir string) {
+// replayDemo starts this program on a release's archive, whose nodes have no snapshot and replay their whole log.
+func replayDemo(t *testing.T, r release) {
+	u := &upgrade{change: &change{t: t, ctx: inTime(t), dir: filepath.Join(t.TempDir(), "net")}}
+	unpack(t, r, u.dir)
+	u.net = up(t, u.ctx, binary, u.dir)
+	for _, api := range apisOf(t, u.dir) {
+		u.add(api)
+	}
+	u.agree()
+	u.calm()
+	interrupt(t, u.net, u.dir)
+}
+
+// sample is a network that an earlier release has stopped with payouts in flight.
+type sample struct {
+	*upgrade
+	backups   []string         // by node
+	height    uint64           // of the ledger at the stop
+	guardians *storedGuardians // nil if there are none
+	resumed   *testnet.Network // this program's network
+}
+
+// writeSample has a release resume its archive, and write Raft snapshots, backups and, if it can, journals.
+func writeSample(t *testing.T, r release, withGuardians bool) *sample {
+	old := released(t, r)
+	s := &sample{upgrade: &upgrade{from: r}}
+	var demoEnd uint64
+	s.change = depositedBy(t, old, func(ctx context.Context, dir string) {
+		unpack(t, r, dir)
+		demoEnd = padRaftLogs(t, dir)
+		if r.hasJournal() {
+			configureJournals(t, dir)
+		}
+		s.net = up(t, ctx, old, dir)
+	})
+	if r.rules >= 4 {
+		s.loan = "50" // These demos use the model genesis, with its minimum loan.
+	}
+	if withGuardians {
+		s.guardians = appointGuardians(s.upgrade)
+	}
+	s.lent()
+	if r != firstRelease { // Its networks have only Bitcoin and Ethereum.
+		s.supplyNumbered()
+	}
+	if withGuardians {
+		s.guardians.write()
+	}
+	s.awaitSnapshots()
+	s.stopWithPayoutsInFlight()
+	for i := range s.at {
+		s.backups = append(s.backups, s.backup(i+1))
+		requireSnapshotAndLog(t, s.home(i+1), demoEnd)
+	}
+	s.step("the release has written its data")
+	s.program = binary
+	if err := os.RemoveAll(filepath.Join(s.dir, "logs")); err != nil { // Only this program's alarms count.
+		t.Fatal(err)
+	}
+	return s
+}
+
+// upgradeInPlace has this program continue from the sample's disks. The network pays under its own protocol version,
+// votes for the newest one and pays again.
+func (s *sample) upgradeInPlace() {
+	s.verifyBackups()
+	s.resume()
+	s.paid(2)
+	s.step("the payouts in flight are paid")
+	if s.guardians != nil {
+		s.guardians.resume()
+	}
+	s.asks(1)
+	s.newRules(1, 2, 3)
+	upgraded := s.answer(0).Applied
+	s.requirePaidOnce()
+	s.auditKeys()
+	s.drillBackups()
+	if s.guardians != nil {
+		s.guardians.requireNoAlarmUpTo(upgraded)
+	}
+	if s.from.hasJournal() {
+		s.requireJournalUpTo(0, upgraded) // The node has continued the release's journal.
+	}
+	s.calm()
+	s.restoreLastNode()
+}
+
+// resume starts this program's network in the test's process, which gives access to its chains.
+func (s *sample) resume() {
+	s.t.Helper()
+	options := testnet.Options{Dir: s.dir, Self: binary, Progress: host.NoProgress, Log: slog.New(slog.DiscardHandler)}
+	s.resumed = orFail(testnet.Start(s.ctx, options))(s.t)
+	s.t.Cleanup(s.resumed.Stop)
+	s.step("this program runs the network")
+}
+
+func (s *sample) auditKeys() {
+	s.t.Helper()
+	for i := range s.at {
+		s.cli(0, "key", "audit", "--dir", s.home(i+1))
+	}
+	s.stay(0)
+}
+
+// unpack extracts a release's archive into a new directory.
+func unpack(t *testing.T, r release, dir string) {
 	t.Helper()
+	archive := filepath.Join(*storedSamples, "testnet-"+r.commit[:7]+".tar.zst")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

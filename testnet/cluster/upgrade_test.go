@@ -306,13 +306,12 @@ func (u *upgrade) calm() {
 // backup has the earlier release write a backup of a stopped node, and returns its path.
 func (u *upgrade) backup(i int) string {
 	u.t.Helper()
-	id, err := age.GenerateX25519Identity()
-	if err != nil {
-		u.t.Fatal(err)
+	if u.key == "" {
+		u.key = filepath.Join(u.dir, "backups.age")
+		writeFile(u.t, u.key, orFail(age.GenerateX25519Identity())(u.t).String()+"\n")
 	}
-	u.key = filepath.Join(u.dir, "backups.age")
-	writeFile(u.t, u.key, id.String()+"\n")
-	file := filepath.Join(u.dir, "release.backup")
+	id := orFail(age.ParseX25519Identity(strings.TrimSpace(readFile(u.t, u.key))))(u.t)
+	file := u.home(i) + ".backup"
 	u.cli(i%4, "node", "backup", "--dir", u.home(i), "--out", file, "--passphrase-file", filepath.Join(u.dir, "passphrase"), "--recipient", id.Recipient().String())
 	return file
 }

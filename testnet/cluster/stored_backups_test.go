@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/coffer-network/coffer/node"
+)
+
+// configureJournals gives every node of a stopped network a journal. It appends text, because this program could save
+// settings that an earlier release does not know.
+func configureJournals(t *testing.T, dir string) {
+	t.Helper()
+	for _, home := range nodeDirs(t, dir) {
+		journal, file := home+".journal", filepath.Join(home, "node.toml")
+		if err := os.Mkdir(journal, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		writeFile(t, file, fmt.Sprintf("%s\n[backup_to]\njournal = '%s'\n", readFile(t, file), journal))
+	}
+}
+
+// verifyBackups checks every backup, and that the last node's journal reaches the end of the release's ledger.
+func (s *sample) verifyBackups() {
+	s.t.Helper()
+	for _, file := range s.backups {
+		s.cli(0, "node", "backup", "--verify", file, "--identity-file", s.key)
+	}
+	if s.from.hasJournal() {
+		s.requireJournalUpTo(3, s.height)
+	}
+}
+
+// requireJournalUpTo replays the journal that a node's backup names.
+func (s *sample) requireJournalUpTo(i int, height uint64) {
+	s.t.Helper()
+	var verified struct{ Journal node.JournalCheck }
+	s.run(&verified, nil, "node", "backup", "--verify", s.backups[i], "--identity-file", s.key)
+	if verified.Journal.Height < height {
+		s.t.Errorf("the journal of node-%d is %+v, want height %d", i+1, verified.Journal, height)
+	}
+}
+
+// together runs one command of this program for each list of arguments, all at once, and returns their outputs.
+func (s *sample) together(commands [][]string) [][]byte {
+	s.t.Helper()
+	outputs := make([][]byte, len(commands))
+	group, ctx := errgroup.WithContext(s.ctx)
+	for i, args := range commands {
+		group.Go(func() error {
+			cmd := command(ctx, args...)
+			if err := cmd.Run(); err != nil {
+				return fmt.Errorf("coffer %v: %w\n%s%s", args, err, cmd.out.String(), cmd.err.String())
+			}
+			outputs[i] = cmd.out.Bytes()
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		s.t.Fatal(err)
+	}
+	return outputs
+}
+
+// drillBackups signs with the key shares in three backups, and has the ledger verify the signatures.
+func (s *sample) drillBackups() {
+	s.t.Helper()
+	var commands [][]string
+	var peers []string
+	for i := 1; i < len(s.backups); i++ {
+		listen := fmt.Sprint("/ip4/127.0.0.1/tcp/", freePort(s.t))
+		peers = append(peers, "--peer="+s.answer(i).Member+"="+listen)
+		commands = append(commands, []string{"node", "drill", "--backup", s.backups[i], "--identity-file", s.key, "--name", "stored", "--listen", listen, "--json"})
+	}
+	for i := range commands {
+		commands[i] = slices.Concat(commands[i], peers[:i], peers[i+1:])
+	}
+	s.drilled(s.together(commands)[0], 0, 1)
+	s.step("the backups sign")
+}
+
+func (s *sample) loseDisk(i int) {
+	s.t.Helper()
+	if err := os.RemoveAll(s.home(i)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// restoreLastNode replaces node-4 with its backup. The node must catch up from another node's snapshot, and hold sound
+// shares of the cluster's keys.
+func (s *sample) restoreLastNode() {
+	s.t.Helper()
+	s.cli(0, "testnet", "stop", "node-4", "--dir", s.dir)
+	s.loseDisk(4)
+	s.cli(0, "node", "restore", "--dir", s.home(4), "--from", s.backups[3], "--identity-file", s.key, "--passphrase-file", filepath.Join(s.dir, "passphrase"), "--no-cluster")
+	s.back(4)
+	height := s.answer(0).Applied
+	s.until("node-4 follows", func() bool { return s.status(3).Applied >= height })
+	s.agree()
+	s.cli(0, "key", "audit", "--dir", s.home(4))
+	if held, err := s.held(3); err != nil || len(held) != 2 {
+		s.t.Errorf("the restored node holds the key shares %+v, want two: %v", held, err)
+	}
+	s.step("node-4 is restored from its backup")
+}
+
+// recoverFromJournals loses every disk, and has this program recover the cluster from the release's backups and
+// journals. The restored key shares are then refreshed, and sign the payouts that were in flight.
+func (s *sample) recoverFromJournals() {
+	var commands [][]string
+	for i, file := range s.backups {
+		s.loseDisk(i + 1)
+		commands = append(commands, []string{"node", "recover", "--dir", s.home(i + 1), "--from", file, "--identity-file", s.key, "--passphrase-file", filepath.Join(s.dir, "passphrase"), "--yes"})
+	}
+	s.together(commands)
+	s.step("the cluster is recovered")
+	s.resume()
+	s.requirePaidOnce()
+	s.auditKeys()
+}
