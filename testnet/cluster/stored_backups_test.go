@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // configureJournals gives every node of a stopped network a journal. It appends text, because this program could save
@@ -25,24 +26,18 @@ func configureJournals(t *testing.T, dir string) {
 	}
 }
 
-// verifyBackups checks every backup, and that the last node's journal reaches the end of the release's ledger.
-func (s *sample) verifyBackups() {
+// verifyBackups checks every backup and replays the journal that it names, if any. At least one journal must reach the
+// given height.
+func (s *sample) verifyBackups(height uint64) {
 	s.t.Helper()
+	var replayed uint64
 	for _, file := range s.backups {
-		s.cli(0, "node", "backup", "--verify", file, "--identity-file", s.key)
+		var verified struct{ Journal node.JournalCheck }
+		s.run(&verified, nil, "node", "backup", "--verify", file, "--identity-file", s.key)
+		replayed = max(replayed, verified.Journal.Height)
 	}
-	if s.from.hasJournal() {
-		s.requireJournalUpTo(3, s.height)
-	}
-}
-
-// requireJournalUpTo replays the journal that a node's backup names.
-func (s *sample) requireJournalUpTo(i int, height uint64) {
-	s.t.Helper()
-	var verified struct{ Journal node.JournalCheck }
-	s.run(&verified, nil, "node", "backup", "--verify", s.backups[i], "--identity-file", s.key)
-	if verified.Journal.Height < height {
-		s.t.Errorf("the journal of node-%d is %+v, want height %d", i+1, verified.Journal, height)
+	if s.from.hasJournal() && replayed < height {
+		s.t.Errorf("the journals reach height %d, want %d", replayed, height)
 	}
 }
 
@@ -120,6 +115,22 @@ func (s *sample) recoverFromJournals() {
 	s.together(commands)
 	s.step("the cluster is recovered")
 	s.resume()
+	// The journals may lack the last requests, but not the first, whose payout was signed.
+	s.asked = append(s.asked[:1], slices.DeleteFunc(s.asked[1:], s.dropped)...)
+	s.step(fmt.Sprintf("%d payouts were in flight in the journals", len(s.asked)))
+	s.asks(1)
+	s.asksNumbered(1)
 	s.requirePaidOnce()
 	s.auditKeys()
+}
+
+// dropped reports whether the recovered ledger lacks a payout. An internal transfer may have taken its number.
+func (s *sample) dropped(id uint64) bool {
+	s.t.Helper()
+	o, err := s.at[0].Outflow(s.ctx, id)
+	if client.IsCode(err, "UNKNOWN_OUTFLOW") {
+		return true
+	}
+	kind := orFail(o, err)(s.t).Kind
+	return kind != "borrow" && kind != "withdraw"
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
@@ -28,6 +29,7 @@ type storedGuardians struct {
 	watcher string // the directory of a guardian who finds nothing wrong, and signs a renewal
 	accuser string // the directory of a guardian who declares a theft, and signs a slash
 
+	bonded  uint64          // a height at which the ledger has the bond
 	renewal string          // the file of the order that the watcher has signed
 	payee   string          // where the depositor has asked the accuser to pay their claim
 	closing guardian.Report // the accuser's last report before the theft
@@ -68,15 +70,12 @@ func (g *storedGuardians) settings() []string {
 // write has the release fill both directories with snapshots, evidence, a claim and signed orders. No order is sent.
 func (g *storedGuardians) write() {
 	g.t.Helper()
-	bonded := g.lockBond()
-	g.until("the watcher's snapshot has the bond", func() bool {
-		r, _ := g.look(g.watcher)
-		return r.Height >= bonded && r.Alarm == ""
-	})
-	g.until("the accuser's snapshot has the bond", func() bool {
-		g.closing, _ = g.look(g.accuser)
-		return g.closing.Height >= bonded && g.closing.Alarm == ""
-	})
+	for _, dir := range []string{g.watcher, g.accuser} {
+		g.untilChecked("a snapshot with the bond in "+dir, func() bool {
+			g.closing, _ = g.look(dir) // A look fails until the cluster has a state root.
+			return g.closing.Height >= g.bonded && g.closing.Alarm == ""
+		})
+	}
 	g.renewal = filepath.Join(g.dir, "renewal.json")
 	g.order(g.watcher, "roll", "node-1", "--out", g.renewal)
 	g.order(g.watcher, "sign", g.renewal)
@@ -89,27 +88,26 @@ func (g *storedGuardians) write() {
 	g.step("the guardians have snapshots, evidence and orders")
 }
 
-// lockBond locks an external bond for node-1, and returns a height at which the ledger has it.
-func (g *storedGuardians) lockBond() uint64 {
+// lockBond locks an external bond for node-1.
+func (g *storedGuardians) lockBond() {
 	g.t.Helper()
 	g.until("the guardians are appointed", func() bool {
 		b, err := g.at[0].Bonds(g.ctx)
 		return err == nil && len(b.Guardians) > 0
 	})
+	g.step("the guardians are appointed")
 	at := g.cli(0, "bond", "script", bondKey, "--dir", g.home(1))["address"].(string)
 	g.cli(0, "testnet", "faucet", "BTC", at, fmt.Sprint(bondSats/100_000_000), "--dir", g.dir)
 	g.cli(0, "testnet", "mine", "7", "--dir", g.dir)
-	var height uint64
 	g.until("the bond is final", func() bool {
 		b, err := g.at[0].Bonds(g.ctx)
 		if err != nil || len(b.External) == 0 {
 			return false
 		}
-		height = b.AsOf
+		g.bonded = b.AsOf
 		return true
 	})
 	g.step("a bond is locked")
-	return height
 }
 
 // fileClaim has the depositor submit their claim to the accuser.
@@ -185,12 +183,24 @@ func (g *storedGuardians) requireNoAlarm() guardian.Report {
 // requireNoAlarmUpTo has the watcher check the cluster until its snapshot reaches a height.
 func (g *storedGuardians) requireNoAlarmUpTo(height uint64) {
 	g.t.Helper()
-	g.until("the watcher's snapshot advances", func() bool { return g.requireNoAlarm().Height >= height })
+	g.untilChecked("the watcher's snapshot advances", func() bool { return g.requireNoAlarm().Height >= height })
 	if v := orFail(guardian.Open(g.watcher))(g.t).Books().Version; v != ledger.NewestRules {
 		g.t.Errorf("the watcher's snapshot has protocol version %d", v)
 	}
 	g.requireEvidence()
 	g.step("the watcher has followed the vote without an alarm")
+}
+
+// untilChecked is like until, but pauses for longer, because a guardian's check takes processor time from the nodes.
+func (g *storedGuardians) untilChecked(what string, ok func() bool) {
+	g.t.Helper()
+	g.until(what, func() bool {
+		done := ok()
+		if !done {
+			time.Sleep(3 * time.Second)
+		}
+		return done
+	})
 }
 
 // look has a guardian check the cluster once. An alarm is also an error.

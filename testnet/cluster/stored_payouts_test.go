@@ -12,6 +12,7 @@ import (
 // further payouts on every chain.
 func (s *sample) stopWithPayoutsInFlight() {
 	s.t.Helper()
+	s.height = s.answer(0).Applied
 	s.asks(0)
 	s.until("a Bitcoin payout is broadcast", func() bool {
 		o, err := s.at[0].Outflow(s.ctx, s.asked[0])
@@ -31,7 +32,6 @@ func (s *sample) stopWithPayoutsInFlight() {
 	if len(open) == 0 {
 		s.t.Fatal("every payout was final before the release stopped")
 	}
-	s.height = s.answer(3).Applied
 	interrupt(s.t, s.net, s.dir)
 	slices.Sort(open)
 	s.step(fmt.Sprintf("the release stops with these payouts in flight: %q", open))

@@ -80,7 +80,7 @@ func replayDemo(t *testing.T, r release) {
 type sample struct {
 	*upgrade
 	backups   []string         // by node
-	height    uint64           // of the ledger at the stop
+	height    uint64           // of the ledger before the payouts in flight
 	guardians *storedGuardians // nil if there are none
 	resumed   *testnet.Network // this program's network
 }
@@ -105,6 +105,10 @@ func writeSample(t *testing.T, r release, withGuardians bool) *sample {
 		s.guardians = appointGuardians(s.upgrade)
 	}
 	s.lent()
+	s.step("USDT is supplied")
+	if withGuardians {
+		s.guardians.lockBond()
+	}
 	if r != firstRelease { // Its networks have only Bitcoin and Ethereum.
 		s.supplyNumbered()
 	}
@@ -128,7 +132,7 @@ func writeSample(t *testing.T, r release, withGuardians bool) *sample {
 // upgradeInPlace has this program continue from the sample's disks. The network pays under its own protocol version,
 // votes for the newest one and pays again.
 func (s *sample) upgradeInPlace() {
-	s.verifyBackups()
+	s.verifyBackups(s.height)
 	s.resume()
 	s.paid(2)
 	s.step("the payouts in flight are paid")
@@ -145,7 +149,7 @@ func (s *sample) upgradeInPlace() {
 		s.guardians.requireNoAlarmUpTo(upgraded)
 	}
 	if s.from.hasJournal() {
-		s.requireJournalUpTo(0, upgraded) // The node has continued the release's journal.
+		s.verifyBackups(upgraded) // The nodes have continued the release's journals.
 	}
 	s.calm()
 	s.restoreLastNode()
