@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/internal/host"
@@ -97,6 +98,7 @@ func writeSample(t *testing.T, r release, withGuardians bool) *sample {
 			configureJournals(t, dir)
 		}
 		s.net = up(t, ctx, old, dir)
+		awaitLedgerTime(t, ctx, dir)
 	})
 	if r.rules >= 4 {
 		s.loan = "50" // These demos use the model genesis, with its minimum loan.
@@ -127,6 +129,17 @@ func writeSample(t *testing.T, r release, withGuardians bool) *sample {
 		t.Fatal(err)
 	}
 	return s
+}
+
+// awaitLedgerTime waits until a resumed ledger has caught up with the clock, which the testnets of early releases do
+// not wait for. Before that, requests expire at once.
+func awaitLedgerTime(t *testing.T, ctx context.Context, dir string) {
+	t.Helper()
+	c, started := &change{t: t, ctx: ctx}, time.Now()
+	for i, api := range apisOf(t, dir) {
+		c.add(api)
+		c.until("the ledger's time is current", func() bool { return c.status(i).LedgerTime.After(started) })
+	}
 }
 
 // upgradeInPlace has this program continue from the sample's disks. The network pays under its own protocol version,
