@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/config"
+	"github.com/coffer-network/coffer/node/datadir"
 	"github.com/coffer-network/coffer/node/guardian"
 )
 
@@ -50,7 +51,7 @@ func appointGuardians(u *upgrade) *storedGuardians {
 
 // settings returns the arguments of "guardian init" for everything that the release can watch.
 func (g *storedGuardians) settings() []string {
-	config, genesis := orFail(node.LoadConfig(g.home(1)))(g.t), orFail(node.LoadGenesis(g.home(1)))(g.t)
+	config, genesis := orFail(config.Load(g.home(1)))(g.t), orFail(datadir.LoadGenesis(g.home(1)))(g.t)
 	args := []string{"guardian", "init", "--genesis", genesis.Hash().String(), "--node", strings.Join(g.apis, ","), "--notice", "0s"}
 	for _, chain := range config.Chains {
 		if chain.Name == ledger.Bitcoin {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/testnet/host"
 )
 
 // storedByTheFirstRelease opens a whole network directory that the first release left behind with payouts under way.
