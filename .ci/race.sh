@@ -13,7 +13,7 @@ for alone in github.com/agl/ed25519 github.com/decred/dcrd/dcrec/edwards crypto/
 done
 # Large, and little of them runs: watched like all else, but not optimised.
 for large in github.com/{coffer-network/coffer/node,ethereum,cockroachdb,gogo,goccy,pion,libp2p,prometheus,syndtr,huin,stretchr} \
-	go.mongodb.org go.opentelemetry.io golang.org/x/tools google.golang.org; do
+	go.mongodb.org go.opentelemetry.io google.golang.org; do
 	GOFLAGS+=" '-gcflags=$large/...=-N -l -dwarf=false'"
 done
 # The long tests run too, except those that -short leaves out.

@@ -37,7 +37,7 @@ var edits = []struct{ name, files, pattern, replacement string }{
 	{"/v1/node", "^node/api/server", `"/v1/node"`, `"/v1/renamed"`},
 	{"/v1/node .operator.shunned", "^node/", `Operator\["shunned"\]`, `Operator["renamed"]`},
 	{"offer-placed", "^ledger/", `"offer-placed"`, `"renamed"`},
-	{"webhook .logIndex", "^node/alert/", `json:"logIndex`, `json:"renamed`},
+	{"webhook .logIndex", "^node/alert/", `json:"logIndex`, `json:"logIndex,string`},
 	{"screening .direction", "^node/internal/policy/", `json:"direction`, `json:"renamed`},
 
 	{"coffer custodian", commandsPage, `### coffer custodian`, "### coffer renamed"},
@@ -47,17 +47,22 @@ var edits = []struct{ name, files, pattern, replacement string }{
 	{"coffer liquidator --every", commandsPage, "(?s)(### coffer liquidator\n.*?\\| `--every) duration", "$1 int"},
 	{"coffer markets --api", commandsPage, "(?s)(### coffer markets\n.*?Common flags:) `--api`,", "$1"},
 	{"coffer balance", commandsPage, "Usage: `coffer balance", "$0 ACCOUNT"},
+	{"coffer borrow", commandsPage, "Usage: `coffer borrow .*`", "Usage: `coffer borrow [flags]`"},
+	{"coffer repay", commandsPage, "Usage: `coffer repay .*`", "Usage: `coffer repay [flags]`"},
 	{"", commandsPage, "### coffer status\n\n(.*)\n", "### coffer state\n\n$1\n\nAlias: `coffer status`\n"},
 
 	{"coffer status --json .notReady", "^node/api/client/types_cluster", `json:"notReady`, `json:"renamed`},
 	{"coffer markets --json .pools", "^cmd/coffer/", `s\.Show\(pools,`, "s.Show(pools.Pools,"},
 	{"coffer chaos --json .leader_kill_ms.p50", "^testnet/", `json:"p50"`, `json:"renamed"`},
 	{"coffer testnet --json .recovery_seconds", "^testnet/", `json:"recovery_seconds"`, `json:"renamed"`},
+	{"coffer testnet --json .in_flight", "^testnet/", `json:"in_flight"`, `json:"in_flight,string"`},
+	{"coffer testnet --json .double_payments", "^testnet/.*demo/", `json:"double_payments"`, `json:"double_payments,omitempty"`},
 	{"coffer liquidator --json .event=unwithdrawn", "^cmd/coffer/", `"unwithdrawn"`, `"renamed"`},
 	{"coffer custodian run --json .event=holding", "^internal/custodian/", `"holding"`, `"renamed"`},
 	{"", "^testnet/", `json:"heads_compared"`, `json:"renamed"`},
 
 	{"node.toml disk.low_mib", settingsPage, `# low_mib =`, "# renamed ="},
+	{"node.toml disk.full_mib", settingsPage, `# full_mib = \d+`, "# full_mib = '2GiB'"},
 	{"node.toml backup_to", settingsPage, `# \[backup_to\]`, "# [renamed]"},
 	{"genesis.toml Params.LiftSeconds", `^ledger/.*\.go$`, `\tLiftSeconds( +uint64)`, "\tRenamed$1"},
 	{"coffer vote param repay_grace_sec", "^ledger/", `"repay_grace_sec"`, `"renamed"`},
@@ -101,15 +106,18 @@ func TestEachBreakIsReportedAndExcused(t *testing.T) {
 	const heading = "# Notes\n\n" + notesHeading + "\n\n"
 	for _, name := range want {
 		quoted := "`" + name + "`"
+		row := func(first, second string) string { return "| " + first + " | " + second + " |\n" }
 		for notes, excused := range map[string]bool{
-			heading:                                           false,
-			heading + quoted:                                  true,
-			heading + name:                                    false,
-			heading + "`" + name + "s`":                       false,
-			heading + "`" + name[1:] + "`":                    false,
-			heading + "## Other\n\n" + quoted:                 false,
-			heading + "`" + name[:len(name)-1] + "`":          false,
-			heading + strings.ReplaceAll(quoted, " ", "\n  "): true,
+			heading:                           false,
+			heading + row(quoted, "Do this."): true,
+			heading + row("`other`, "+quoted, "Do this."):      true,
+			heading + row(quoted, ""):                          false,
+			heading + row("`other`", quoted):                   false,
+			heading + quoted:                                   false,
+			heading + row(name, "Do this."):                    false,
+			heading + row("`"+name+"s`", "Do this."):           false,
+			heading + row("`"+name[1:]+"`", "Do this."):        false,
+			heading + "## Other\n\n" + row(quoted, "Do this."): false,
 		} {
 			if slices.Contains(found.unannounced(notes), name) == excused {
 				t.Errorf("%s: want excused = %v by the notes %q", quoted, excused, notes)

@@ -23,7 +23,7 @@ const (
 var documentedPackages = []string{"node/api/client", "node/api/client/escrowwallet", apitestDir, "ledger/address", "node/api/display"}
 
 // goPackages compares the documented packages, and the types of other packages that they expose. The types that only
-// apitest exposes, such as the ledger's state, must keep their names, but may move and change their members.
+// apitest exposes, such as the ledger's state, must keep their declared names, but may move and change their members.
 func (b breaks) goPackages(t *testing.T, old, now *tree) {
 	exposed := map[*types.TypeName]bool{}
 	for _, dir := range documentedPackages {
@@ -137,6 +137,15 @@ func genesisSettings(t *testing.T, tr *tree) inventory {
 	return keys
 }
 
+// webhookFields lists the fields of the alerts that a node posts.
+func webhookFields(t *testing.T, tr *tree) inventory {
+	fields := inventory{}
+	for field, kind := range encodedFields(tr.load(t, "node/alert").Scope().Lookup("Alert").Type(), "json") {
+		fields["webhook ."+field] = kind
+	}
+	return fields
+}
+
 // encodedFields lists the dotted paths that a type has in JSON or TOML. The elements of a list have the list's path.
 // outer holds the enclosing structs, which ends the recursion.
 func encodedFields(typ types.Type, encoding string, outer ...types.Type) inventory {
@@ -150,7 +159,7 @@ func encodedFields(typ types.Type, encoding string, outer ...types.Type) invento
 	case *types.Struct:
 		for i := range typ.NumFields() {
 			field := typ.Field(i)
-			key, _, _ := strings.Cut(reflect.StructTag(typ.Tag(i)).Get(encoding), ",")
+			key, options, _ := strings.Cut(reflect.StructTag(typ.Tag(i)).Get(encoding), ",")
 			if key == "-" || !field.Exported() && !field.Embedded() {
 				continue
 			}
@@ -164,6 +173,12 @@ func encodedFields(typ types.Type, encoding string, outer ...types.Type) invento
 				key = field.Name()
 			}
 			fields[key] = encodedKind(field.Type())
+			if strings.Contains(options, "string") {
+				fields[key] = "string"
+			}
+			if encoding == "json" && strings.Contains(options, "omit") {
+				fields[key] += optional
+			}
 			for path, kind := range below {
 				fields[key+"."+path] = kind
 			}

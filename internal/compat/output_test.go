@@ -166,7 +166,6 @@ var literalKinds = []struct {
 	{"coffer liquidator --json .event=", commandsPage, `^cmd/coffer/internal/liquidation/`, `Event: +"(\w+)"`},
 	{"coffer custodian run --json .event=", commandsPage, `^internal/custodian/`, `(?m)^\t[A-Z]\w+ += "(\w+)"`},
 	{"", `^docs/build/`, `^(ledger|node)/.*\.go$`, `"([a-z]+(?:-[a-z]+)+)"`}, // the kinds of events, history rows and alerts
-	{"webhook .", `^docs/build/webhooks`, `^node/alert/`, `json:"(\w+)`},
 	{"screening .", settingsPage, `^node/(internal/)?policy/`, `json:"(\w+)`},
 }
 

@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ type command struct {
 	short     string
 	aliases   []string
 	arguments int // the number of required ones
+	most      int // the number of arguments that it accepts
 	flags     map[string]option
 }
 
@@ -45,6 +48,9 @@ func readCommands(tr *tree) commandTable {
 		for _, usage := range matches("(?m)^Usage: `"+lines[0]+"(.*)`", section) {
 			required, _, _ := strings.Cut(usage, "[")
 			c.arguments = len(strings.Fields(required))
+			if c.most = len(strings.Fields(strings.ReplaceAll(usage, "[flags]", ""))); strings.Contains(usage, "...") {
+				c.most = math.MaxInt
+			}
 		}
 		table[lines[0]] = c
 	}
@@ -92,6 +98,8 @@ func (b breaks) commands(old, now *tree) {
 		is := today[current]
 		if is.arguments > was.arguments {
 			b[name] = "requires more arguments"
+		} else if is.most < was.most {
+			b[name] = "accepts fewer arguments"
 		}
 		for _, alias := range was.aliases {
 			if today.resolve(alias) != current {
@@ -113,7 +121,7 @@ func (b breaks) commands(old, now *tree) {
 	}
 }
 
-var settingLine = regexp.MustCompile(`(?m)^(?:# )?(?:\[+(\w+)\]+$|([a-z]\w*) = )`)
+var settingLine = regexp.MustCompile(`(?m)^(?:# )?(?:\[+(\w+)\]+$|([a-z]\w*) = (.))`)
 
 // nodeSettings lists the tables and keys of the model node.toml, most of which are commented out.
 func nodeSettings(_ *testing.T, tr *tree) inventory {
@@ -125,10 +133,16 @@ func nodeSettings(_ *testing.T, tr *tree) inventory {
 			table = m[1] + "."
 			keys["node.toml "+m[1]] = "table"
 		} else {
-			keys["node.toml "+table+m[2]] = "key"
+			keys["node.toml "+table+m[2]] = tomlKind(m[3])
 		}
 	}
 	return keys
+}
+
+// tomlKind returns the type of a TOML value that begins with the given character.
+func tomlKind(first string) string {
+	kinds := map[string]string{`"`: "string", "'": "string", "[": "list", "{": "table", "t": "bool", "f": "bool"}
+	return cmp.Or(kinds[first], "number")
 }
 
 var metricRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\|([^|]*)")

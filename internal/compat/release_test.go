@@ -44,7 +44,7 @@ func compare(t *testing.T, old, now *tree) breaks {
 	b.openAPI(t, old, now)
 	b.commands(old, now)
 	b.literals(t, old, now)
-	for _, list := range []func(*testing.T, *tree) inventory{sdkExports, errorCodes, nodeSettings, genesisSettings, metrics} {
+	for _, list := range []func(*testing.T, *tree) inventory{sdkExports, errorCodes, nodeSettings, genesisSettings, webhookFields, metrics} {
 		b.missing(list(t, old), list(t, now))
 	}
 	return b
@@ -53,12 +53,15 @@ func compare(t *testing.T, old, now *tree) breaks {
 // inventory maps names to their types.
 type inventory map[string]string
 
+// optional follows the type of a JSON field that can be absent.
+const optional = " or absent"
+
 // missing reports the names that are gone or have another type. It omits the members of a name that it reports.
 func (b breaks) missing(old, now inventory) {
 	var reported []string
 	for _, name := range slices.Sorted(maps.Keys(old)) {
 		kind, ok := now[name]
-		if ok && kind == old[name] || slices.ContainsFunc(reported, func(parent string) bool {
+		if ok && (kind == old[name] || kind+optional == old[name]) || slices.ContainsFunc(reported, func(parent string) bool {
 			return strings.HasPrefix(name, parent+".") || strings.HasPrefix(name, parent+"{")
 		}) {
 			continue
@@ -70,11 +73,12 @@ func (b breaks) missing(old, now inventory) {
 	}
 }
 
-// unannounced returns the names of the breaks that the release notes do not excuse.
+// unannounced returns the names of the breaks that the release notes do not excuse. An excuse is a row of a table
+// with the name in its first column, and the upgrade step in its second.
 func (b breaks) unannounced(notes string) []string {
 	_, section, _ := strings.Cut(notes, "\n"+notesHeading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	named := matches("`([^`]+)`", strings.Join(strings.Fields(section), " "))
+	named := matches("`([^`]+)`", strings.Join(matches(`(?m)^\|(.*?)\| *[^ |].*\|$`, section), " "))
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(b)), func(name string) bool { return slices.Contains(named, name) })
 }
 
@@ -85,7 +89,7 @@ func report(t *testing.T, now *tree, b breaks) {
 		t.Errorf("`%s`: %s", name, b[name])
 	}
 	if len(names) > 0 {
-		t.Logf("Undo these breaks, or name them exactly as above under %q in %s.", notesHeading, now.notesPath())
+		t.Logf("Undo these breaks, or give each a row with its name, exactly as above, and its upgrade step under %q in %s.", notesHeading, now.notesPath())
 	}
 }
 
