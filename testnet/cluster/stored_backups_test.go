@@ -76,7 +76,6 @@ func (s *sample) drillBackups() {
 		commands[i] = slices.Concat(commands[i], peers[:i], peers[i+1:])
 	}
 	s.drilled(s.together(commands)[0], 0, 1)
-	s.step("the backups sign")
 }
 
 func (s *sample) loseDisk(i int) {

@@ -40,16 +40,21 @@ func padRaftLogs(t *testing.T, dir string) (end uint64) {
 		}
 	}
 	entries := raftEntries(t, longest, 1, end)
-	last := *entries[end-1]
-	if last.Type != raft.LogCommand {
-		t.Fatalf("the log ends with an entry of type %s, want a command", last.Type)
+	last := entries[end-1]
+	var repeated []byte
+	for _, entry := range entries {
+		if entry.Type == raft.LogCommand {
+			repeated = entry.Data
+		}
 	}
-	for i := range uint64(snapshotThreshold) {
-		entries = append(entries, &raft.Log{Index: end + 1 + i, Term: last.Term, Type: raft.LogNoop, AppendedAt: last.AppendedAt})
+	pad := func(kind raft.LogType, data []byte) {
+		entries = append(entries, &raft.Log{Index: uint64(len(entries)) + 1, Term: last.Term, Type: kind, Data: data, AppendedAt: last.AppendedAt})
+	}
+	for range snapshotThreshold {
+		pad(raft.LogNoop, nil)
 	}
 	// A leader accepts nothing while its last applied command is far behind, so the padding ends with a repeated one.
-	last.Index = end + snapshotThreshold + 1
-	entries = append(entries, &last)
+	pad(raft.LogCommand, repeated)
 	for _, store := range stores {
 		if err := store.StoreLogs(entries[orFail(store.LastIndex())(t):]); err != nil {
 			t.Fatal(err)
