@@ -116,7 +116,7 @@ func (s *sample) recoverFromJournals() {
 	s.resume()
 	// The journals may lack the last requests, but not the first, whose payout was signed.
 	s.asked = append(s.asked[:1], slices.DeleteFunc(s.asked[1:], s.dropped)...)
-	s.step(fmt.Sprintf("%d payouts were in flight in the journals", len(s.asked)))
+	s.step(fmt.Sprintf("the journals have %d of the requested payouts", len(s.asked)))
 	s.asks(1)
 	s.asksNumbered(1)
 	s.requirePaidOnce()
