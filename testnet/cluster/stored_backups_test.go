@@ -26,18 +26,15 @@ func configureJournals(t *testing.T, dir string) {
 	}
 }
 
-// verifyBackups checks every backup and replays the journal that it names, if any. At least one journal must reach the
-// given height.
+// verifyBackups checks every backup and replays the journal that it names, if any. Each journal must reach the given height.
 func (s *sample) verifyBackups(height uint64) {
 	s.t.Helper()
-	var replayed uint64
-	for _, file := range s.backups {
+	for i, file := range s.backups {
 		var verified struct{ Journal node.JournalCheck }
 		s.run(&verified, nil, "node", "backup", "--verify", file, "--identity-file", s.key)
-		replayed = max(replayed, verified.Journal.Height)
-	}
-	if s.from.hasJournal() && replayed < height {
-		s.t.Errorf("the journals reach height %d, want %d", replayed, height)
+		if j := verified.Journal; s.from.hasJournal() && (j.Height < height || j.Problem != "") {
+			s.t.Errorf("the journal of node-%d: %+v, want height %d", i+1, j, height)
+		}
 	}
 }
 
@@ -115,11 +112,20 @@ func (s *sample) recoverFromJournals() {
 	s.step("the cluster is recovered")
 	s.resume()
 	// The journals may lack the last requests, but not the first, whose payout was signed.
-	s.asked = append(s.asked[:1], slices.DeleteFunc(s.asked[1:], s.dropped)...)
+	var lost []*client.OutflowDetail
+	for _, o := range s.last[1:] {
+		if s.dropped(o.ID) {
+			lost = append(lost, o)
+			s.asked = slices.DeleteFunc(s.asked, func(id uint64) bool { return id == o.ID })
+		}
+	}
 	s.step(fmt.Sprintf("the journals have %d of the requested payouts", len(s.asked)))
 	s.asks(1)
 	s.asksNumbered(1)
 	s.requirePaidOnce()
+	for _, o := range lost {
+		s.requirePayeeHas(o, "0")
+	}
 	s.auditKeys()
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
@@ -25,7 +26,8 @@ func (s *sample) stopWithPayoutsInFlight() {
 	s.cli(3, "testnet", "stop", "node-2", "--dir", s.dir)
 	var open []string
 	for _, id := range s.asked {
-		if o := orFail(s.at[3].Outflow(s.ctx, id))(s.t); o.State != "PAID" {
+		o := orFail(s.at[3].Outflow(s.ctx, id))(s.t)
+		if s.last = append(s.last, o); o.State != "PAID" {
 			open = append(open, o.Chain+" "+o.State)
 		}
 	}
@@ -44,18 +46,24 @@ func (s *sample) requirePaidOnce() {
 	s.balanced(3)
 	for _, id := range s.asked {
 		o := orFail(s.at[3].Outflow(s.ctx, id))(s.t)
-		var balance struct{ Value uint64 } // Each payout goes to a new address.
-		var err error
-		switch o.Chain {
-		case ledger.Solana:
-			err = solana.Call(s.ctx, solana.Archive(s.resumed.Solana.URL), &balance, "getBalance", o.To)
-		case ledger.ICP:
-			balance.Value, err = s.resumed.ICP.Balance(o.To)
-		default:
-			continue
-		}
-		if err != nil || fmt.Sprint(balance.Value) != o.Net {
-			s.t.Errorf("payout %d on %s: the payee has %d, want %s: %v", id, o.Chain, balance.Value, o.Net, err)
-		}
+		s.requirePayeeHas(o, o.Net)
+	}
+}
+
+// requirePayeeHas checks the balance of a payee on Solana or ICP, where each payout goes to a new address.
+func (s *sample) requirePayeeHas(o *client.OutflowDetail, units string) {
+	s.t.Helper()
+	var balance struct{ Value uint64 }
+	var err error
+	switch o.Chain {
+	case ledger.Solana:
+		err = solana.Call(s.ctx, solana.Archive(s.resumed.Solana.URL), &balance, "getBalance", o.To)
+	case ledger.ICP:
+		balance.Value, err = s.resumed.ICP.Balance(o.To)
+	default:
+		return
+	}
+	if err != nil || fmt.Sprint(balance.Value) != units {
+		s.t.Errorf("payout %d on %s: the payee has %d, want %s: %v", o.ID, o.Chain, balance.Value, units, err)
 	}
 }

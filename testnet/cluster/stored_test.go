@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/host"
 )
@@ -55,7 +56,7 @@ func TestStoredSamples(t *testing.T) {
 	shareChainNodes(t)
 	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) {
-			t.Run("demo", func(t *testing.T) { replayDemo(t, r) })
+			t.Run("demo", func(t *testing.T) { continueDemo(t, r) })
 			t.Run("upgrade", func(t *testing.T) { writeSample(t, r, r.hasGuardians()).upgradeInPlace() })
 			if r.hasJournal() {
 				t.Run("recovery", func(t *testing.T) { writeSample(t, r, false).recoverFromJournals() })
@@ -64,26 +65,46 @@ func TestStoredSamples(t *testing.T) {
 	}
 }
 
-// replayDemo starts this program on a release's archive, whose nodes have no snapshot and replay their whole log.
-func replayDemo(t *testing.T, r release) {
-	u := &upgrade{change: &change{t: t, ctx: inTime(t), dir: filepath.Join(t.TempDir(), "net")}}
-	unpack(t, r, u.dir)
-	u.net = up(t, u.ctx, binary, u.dir)
-	for _, api := range apisOf(t, u.dir) {
-		u.add(api)
-	}
-	u.agree()
+// continueDemo starts this program on a release's archive, whose nodes have no snapshot and replay their whole log.
+// The network pays under its own protocol version, votes for the newest one and pays again.
+func continueDemo(t *testing.T, r release) {
+	u := &upgrade{from: r}
+	u.change = depositedIn(t, func(ctx context.Context, dir string) {
+		unpack(t, r, dir)
+		u.net = up(t, ctx, binary, dir)
+	})
+	u.supplyPools()
+	u.asks(1)
+	u.paid(2)
+	u.step("it pays under the stored rules")
+	u.newRules(1, 2, 3)
+	u.balanced(3) // This includes the payouts that the release made.
+	u.auditKeys()
 	u.calm()
 	interrupt(t, u.net, u.dir)
+}
+
+// supplyPools supplies what the payouts of a stored network need, besides the depositor's bitcoin.
+func (u *upgrade) supplyPools() {
+	u.t.Helper()
+	if u.from.rules >= 4 {
+		u.loan = "50" // These demos use the model genesis, with its minimum loan.
+	}
+	u.lent()
+	if u.from != firstRelease { // Its networks have only Bitcoin and Ethereum.
+		u.supplyNumbered()
+	}
+	u.step("the pools are supplied")
 }
 
 // sample is a network that an earlier release has stopped with payouts in flight.
 type sample struct {
 	*upgrade
-	backups   []string         // by node
-	height    uint64           // of the ledger before the payouts in flight
-	guardians *storedGuardians // nil if there are none
-	resumed   *testnet.Network // this program's network
+	backups   []string                // by node
+	height    uint64                  // of the ledger before the payouts in flight
+	last      []*client.OutflowDetail // the payouts that the release accepted last, as it left them
+	guardians *storedGuardians        // nil if there are none
+	resumed   *testnet.Network        // this program's network
 }
 
 // writeSample has a release resume its archive, and write Raft snapshots, backups and, if it can, journals.
@@ -100,21 +121,12 @@ func writeSample(t *testing.T, r release, withGuardians bool) *sample {
 		s.net = up(t, ctx, old, dir)
 		awaitLedgerTime(t, ctx, dir)
 	})
-	if r.rules >= 4 {
-		s.loan = "50" // These demos use the model genesis, with its minimum loan.
-	}
 	if withGuardians {
 		s.guardians = appointGuardians(s.upgrade)
 	}
-	s.lent()
-	s.step("USDT is supplied")
+	s.supplyPools()
 	if withGuardians {
 		s.guardians.lockBond()
-	}
-	if r != firstRelease { // Its networks have only Bitcoin and Ethereum.
-		s.supplyNumbered()
-	}
-	if withGuardians {
 		s.guardians.write()
 	}
 	s.awaitSnapshots()
@@ -177,12 +189,12 @@ func (s *sample) resume() {
 	s.step("this program runs the network")
 }
 
-func (s *sample) auditKeys() {
-	s.t.Helper()
-	for i := range s.at {
-		s.cli(0, "key", "audit", "--dir", s.home(i+1))
+func (u *upgrade) auditKeys() {
+	u.t.Helper()
+	for i := range u.at {
+		u.cli(0, "key", "audit", "--dir", u.home(i+1))
 	}
-	s.stay(0)
+	u.stay(0)
 }
 
 // unpack extracts a release's archive into a new directory.

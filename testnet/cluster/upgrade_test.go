@@ -343,9 +343,6 @@ func (u *upgrade) opens(backup string) {
 			u.t.Errorf("payout %d is not in the history", id)
 		}
 	}
-	for i := range u.at {
-		u.cli(0, "key", "audit", "--dir", u.home(i+1))
-	}
-	u.stay(0)
+	u.auditKeys()
 	u.step("this program goes on with the directory")
 }
