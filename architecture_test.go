@@ -166,7 +166,7 @@ var libraries = []struct {
 	tests  []string
 	why    string
 }{
-	{"github.com/hashicorp/raft", []string{"consensus", "consensus/malice", "consensus/raftbench", "consensus/raftlog", "node/p2p"}, []string{"consensus/internal/accidents"}, "the engine below the log can change only while nobody else sees its types (spec: consensus §11)"},
+	{"github.com/hashicorp/raft", []string{"consensus", "consensus/malice", "consensus/raftbench", "consensus/raftlog", "node/p2p"}, []string{"consensus/internal/accidents", "testnet/cluster"}, "the engine below the log can change only while nobody else sees its types (spec: consensus §11)"},
 	{"github.com/libp2p/go-libp2p", []string{"node/p2p"}, nil, "one host, one allow-list"},
 	{"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen", []string{"tss", "tss/preparams", "tss/tsstest", "node", "testnet/bench"}, nil, "pre-parameters pass from their maker to the keystore through the node, and through the benchmark"},
 	{"github.com/bnb-chain/tss-lib", []string{"tss", "tss/preparams", "tss/tsstest"}, nil, "nothing reaches the library around the guard"},
