@@ -220,3 +220,10 @@ require (
 )
 
 replace github.com/agl/ed25519 => github.com/binance-chain/edwards25519 v0.0.0-20200305024217-f36fc4b53d43
+
+// The testnet's Ethereum node needs go-ethereum's versions of these. go-libp2p asks for later ones, but Coffer does not
+// link its QUIC transports.
+replace (
+	github.com/quic-go/quic-go => github.com/quic-go/quic-go v0.60.0
+	github.com/quic-go/webtransport-go => github.com/quic-go/webtransport-go v0.11.1
+)
