@@ -1,5 +1,5 @@
-// Package bounded guards decoders that would allocate far more memory than their input takes.
-// Callers limit the size of the input.
+// Package bounded guards the decoders of other parties' bytes: it stops their panics, and those that would allocate far
+// more memory than their input takes. Callers limit the size of the input.
 package bounded
 
 import (
