@@ -9,6 +9,8 @@ var (
 	ErrNoState = errors.New("the chain node lacks the state of the finalized block")
 	// ErrBlockFormat accompanies ErrEndpoint if a hard fork could explain why a block cannot be verified.
 	ErrBlockFormat = errors.New("a block cannot be verified: if the network has had a hard fork, upgrade Coffer")
+	// ErrUndecodable means that a follower cannot pass over a transaction that it does not understand.
+	ErrUndecodable = errors.New("a transaction that may concern the cluster cannot be decoded: upgrade Coffer")
 )
 
 // MarkBlind records why the view may lack new deposits, and does nothing if cause is nil. It removes the fee report,

@@ -17,6 +17,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/wire"
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 )
 
@@ -26,7 +27,8 @@ const codeInChain = -27
 // Broadcast implements chains.Chain. Refusals are classed by looking at the
 // transaction and at its inputs: the texts of the backends differ and their
 // codes say little (spec: chains, Bitcoin).
-func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
+func (c *Chain) Broadcast(ctx context.Context, raw []byte) (failure error) {
+	defer endpoint.Contain(&failure)
 	tx := new(wire.MsgTx)
 	if err := tx.Deserialize(bytes.NewReader(raw)); err != nil {
 		return fmt.Errorf("broadcast on %s: %w: decode: %w", c.name, chains.ErrRefused, err)
@@ -127,6 +129,7 @@ func (c *Chain) inConflict(ctx context.Context, inputs []rpcOutpoint, reason str
 
 // Consumed implements chains.Chain.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
+	defer endpoint.Contain(&err)
 	if err := c.checkNetwork(ctx); err != nil {
 		return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
 	}
@@ -223,6 +226,7 @@ func amount(n json.Number) (btcutil.Amount, error) {
 // Spender is the transaction in a block that consumes an output, by this member's node;
 // "" where none does. The block is checked against its hash.
 func (c *Chain) Spender(ctx context.Context, hash, outpoint string) (txid string, err error) {
+	defer endpoint.Contain(&err)
 	op, err := c.parseCoin(outpoint)
 	if err != nil {
 		return "", err

@@ -14,6 +14,7 @@ import (
 	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/chains/internal/probe"
 	"github.com/coffer-network/coffer/ledger"
@@ -140,6 +141,9 @@ func (c *Chain) probeVersion(ctx context.Context) chains.Finding {
 		return probe.Result(err, "")
 	}
 	release := func(v uint64) string {
+		if v >= 22_00_00 { // These releases have no leading zero.
+			return fmt.Sprintf("%s Core %d.%d.%d", c.utxo.Title, v/1_00_00, v/100%100, v%100)
+		}
 		return fmt.Sprintf("%s Core %d.%d.%d.%d", c.utxo.Title, v/1_00_00_00, v/1_00_00%100, v/100%100, v%100)
 	}
 	if info.Version < c.params.minVersion {
@@ -186,7 +190,8 @@ func (c *Chain) isPrivate() bool { return c.isRegtest() || c.param.Challenge != 
 
 // CheckSynced fails with chains.ErrBehind if the chain node is still syncing. On a private network only missing
 // blocks count, because Bitcoin Core also reports an initial download if nobody has mined for a day.
-func (c *Chain) CheckSynced(ctx context.Context) error {
+func (c *Chain) CheckSynced(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
 	var info syncState
 	err := c.rpc.call(ctx, &info, "getblockchaininfo")
 	if info.Headers-info.Blocks > 1 || info.InitialDownload && !c.isPrivate() {

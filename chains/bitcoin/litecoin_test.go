@@ -295,12 +295,14 @@ func (w *regtest) testLitecoinDoctor(t *testing.T) {
 		c.params.minVersion = networks[address.Litecoin].minVersion
 		return c.Diagnose(t.Context(), nil, time.Now())
 	}
-	answer(proxy, map[string]any{"getnetworkinfo": map[string]int{"version": 210505}})
-	if f := probetest.Expect(t, asMain(), "version", chains.Failed, "Litecoin Core 0.21.5.5"); !strings.Contains(f.Advice, "0.21.5.6") {
+	answer(proxy, map[string]any{"getnetworkinfo": map[string]int{"version": 210507}})
+	if f := probetest.Expect(t, asMain(), "version", chains.Failed, "Litecoin Core 0.21.5.7"); !strings.Contains(f.Advice, "0.21.5.8") {
 		t.Errorf("the advice is %q", f.Advice)
 	}
-	answer(proxy, map[string]any{"getnetworkinfo": map[string]int{"version": 210506}})
-	probetest.Expect(t, asMain(), "version", chains.Passed, "0.21.5.6")
+	answer(proxy, map[string]any{"getnetworkinfo": map[string]int{"version": 210508}})
+	probetest.Expect(t, asMain(), "version", chains.Passed, "0.21.5.8")
+	answer(proxy, map[string]any{"getnetworkinfo": map[string]int{"version": 240001}})
+	probetest.Expect(t, asMain(), "version", chains.Passed, "Litecoin Core 24.0.1")
 }
 
 // The forged block has a deposit, and would pass if its work were judged as on Bitcoin.

@@ -39,8 +39,9 @@ var networks = map[string]network{
 	address.Signet:   bitcoinNetwork(&chaincfg.SigNetParams), // who may sign blocks there is the node's business
 	address.Regtest:  bitcoinNetwork(&chaincfg.RegressionNetParams),
 
-	// The figures are those of Litecoin Core 0.21.5.5. Release 0.21.5.6 is an urgent fix for MWEB.
-	address.Litecoin: litecoinNetwork(21_05_06, chaincfg.Params{
+	// The figures are those of Litecoin Core 0.21.5.5. Release 0.21.5.7 adds a consensus rule for MWEB, and 0.21.5.8 stops
+	// an invalid variant of a block from displacing the valid one.
+	address.Litecoin: litecoinNetwork(21_05_08, chaincfg.Params{
 		GenesisHash: mustHash("12a765e31ffd4059bada1e25190f6e98c99d9714d334efa41a195a7e7e04bfe2"),
 		PowLimit:    belowPowerOfTwo(236), BIP0034Height: 710_000, SubsidyReductionInterval: 840_000,
 	}),

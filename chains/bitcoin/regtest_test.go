@@ -26,7 +26,7 @@ import (
 const (
 	faucetCoin  = 1_000_000 // sat
 	faucetFee   = 1_000
-	faucetCoins = 160
+	faucetCoins = 200
 )
 
 // regtest is a real node and a faucet, as a chaintest.World.
@@ -97,8 +97,8 @@ func (w *regtest) fillFaucet(t *testing.T) {
 	w.Mine(t, 1)
 }
 
-// send signs the one input of tx and gives it to the node.
-func (w *regtest) send(t *testing.T, tx *wire.MsgTx, key *secp256k1.PrivateKey, value int64) {
+// signInput signs the one input of tx.
+func (w *regtest) signInput(t *testing.T, tx *wire.MsgTx, key *secp256k1.PrivateKey, value int64) {
 	t.Helper()
 	script := w.script(t, w.address(t, key))
 	hashes := txscript.NewTxSigHashes(tx, txscript.NewCannedPrevOutputFetcher(script, value))
@@ -107,6 +107,12 @@ func (w *regtest) send(t *testing.T, tx *wire.MsgTx, key *secp256k1.PrivateKey, 
 		t.Fatal(err)
 	}
 	tx.TxIn[0].Witness = witness
+}
+
+// send signs the one input of tx and gives it to the node.
+func (w *regtest) send(t *testing.T, tx *wire.MsgTx, key *secp256k1.PrivateKey, value int64) {
+	t.Helper()
+	w.signInput(t, tx, key, value)
 	var b bytes.Buffer
 	if err := tx.Serialize(&b); err != nil {
 		t.Fatal(err)

@@ -113,7 +113,8 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	return o, next, nil
 }
 
-func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
+func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (_ chains.Observations, _ chains.Cursor, failure error) {
+	defer endpoint.Contain(&failure)
 	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
 	if err != nil {
 		return chains.Observations{}, nil, err
@@ -230,11 +231,15 @@ func (c *Chain) fee(s *follow.State, behind uint64) *ledger.FeeReport {
 }
 
 // Reach asks the node which network it is of.
-func (c *Chain) Reach(ctx context.Context) error { return c.checkNetwork(ctx) }
+func (c *Chain) Reach(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
+	return c.checkNetwork(ctx)
+}
 
 // Confirms reports whether this node shows what a picture by another one rests on: its newest
 // block, and no chain that is much longer. ErrBehind: it says that it is still syncing.
-func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
+func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (_ bool, failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
 	}
@@ -285,7 +290,8 @@ type best struct {
 }
 
 // Best implements follow.Source.
-func (c *Chain) Best(ctx context.Context) (uint64, error) {
+func (c *Chain) Best(ctx context.Context) (_ uint64, failure error) {
+	defer endpoint.Contain(&failure)
 	var hash string
 	if err := c.rpc.call(ctx, &hash, "getbestblockhash"); err != nil {
 		return 0, err
@@ -308,7 +314,8 @@ func (c *Chain) Best(ctx context.Context) (uint64, error) {
 }
 
 // BlockTime returns the time in a block's header.
-func (c *Chain) BlockTime(ctx context.Context, hash string) (time.Time, error) {
+func (c *Chain) BlockTime(ctx context.Context, hash string) (_ time.Time, failure error) {
+	defer endpoint.Contain(&failure)
 	var header struct {
 		Time int64 `json:"time"`
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/http/httptrace"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,13 +27,15 @@ type Tokens interface {
 // isolation checks that trouble with a token or an endpoint affects nothing else. Adapters do not
 // use price venues.
 func isolation(t *testing.T, w Numbered) {
-	t.Run("BrokenEndpoint", func(t *testing.T) { brokenEndpoint(t, w) })
+	t.Run("BrokenEndpoint", func(t *testing.T) { brokenEndpoint(t, w, func(cancel func()) { cancel() }) })
+	t.Run("PanicInAStep", func(t *testing.T) { brokenEndpoint(t, w, func(func()) { panic(planted) }) })
+	t.Run("PanicInACall", func(t *testing.T) { panicInACall(t, w) })
 	t.Run("BrokenToken", func(t *testing.T) { brokenToken(t, w) })
 }
 
 // brokenEndpoint ends a step at each of its requests in turn. The failure must leave nothing in the
 // cursor or in the adapter that hides a deposit from the next step.
-func brokenEndpoint(t *testing.T, w Numbered) {
+func brokenEndpoint(t *testing.T, w Numbered, fail func(cancel func())) {
 	e := &eye{chain: w.Adapter(t)}
 	for answers := int64(0); answers < maxSteps; answers++ {
 		deposit := w.Deposit(t)
@@ -43,7 +47,7 @@ func brokenEndpoint(t *testing.T, w Numbered) {
 		var requests atomic.Int64
 		_, next, err := e.chain.Watch(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) {
 			if requests.Add(1) > answers {
-				cancel()
+				fail(cancel)
 			}
 		}}), e.view, e.cursor)
 		cancel()
@@ -57,6 +61,34 @@ func brokenEndpoint(t *testing.T, w Numbered) {
 			t.Skip("the adapter has no HTTP endpoint")
 		case requests.Load() <= answers:
 			return
+		}
+	}
+}
+
+// planted stands for a panic in the decoder of a response, which runs in the goroutine of the request.
+const planted = "a planted panic"
+
+// panicInACall checks that the other methods that call the chain node turn a panic into an error.
+func panicInACall(t *testing.T, w Numbered) {
+	b := w.Batch(t)
+	e := following(t, w, b)
+	e.view.Vaults = slices.Sorted(maps.Keys(b.Addresses))
+	w.Finalize(t)
+	o, raw := e.look(t, "the head", always), finish(t, e.chain, b, 0).Bytes
+	var asked atomic.Bool
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GetConn: func(string) { asked.Store(true); panic(planted) }})
+	for name, call := range map[string]func(chains.Chain) error{
+		"Reach":     func(c chains.Chain) error { return c.Reach(ctx) },
+		"Confirms":  func(c chains.Chain) error { _, err := c.Confirms(ctx, e.view, o); return err },
+		"Consumed":  func(c chains.Chain) error { _, err := c.Consumed(ctx, []string{b.Anchor.Name}); return err },
+		"Broadcast": func(c chains.Chain) error { return c.Broadcast(ctx, raw) },
+		"Custody": func(c chains.Chain) error {
+			_, err := c.Custody(ctx, e.view, e.cursor, chains.Ask{Asset: b.Pays[0].Asset, Height: o.Tip.Height})
+			return err
+		},
+	} {
+		if err := call(w.Adapter(t)); asked.Swap(false) && !errors.Is(err, chains.ErrEndpoint) {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

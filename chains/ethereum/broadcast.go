@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -18,7 +19,8 @@ import (
 // transaction and at the sender's sequence, since nodes word them freely
 // (spec: outflows §4.4). What it reads of the sequence goes into the class of
 // an error, never into a transaction.
-func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
+func (c *Chain) Broadcast(ctx context.Context, raw []byte) (failure error) {
+	defer endpoint.Contain(&failure)
 	tx := new(types.Transaction)
 	if err := tx.UnmarshalBinary(raw); err != nil {
 		return fmt.Errorf("broadcast on %s: %w: decode: %w", c.name, chains.ErrRefused, err)
@@ -45,6 +47,7 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 
 // Consumed implements chains.Chain.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
+	defer endpoint.Contain(&err)
 	next := map[string]uint64{}
 	for _, name := range resources {
 		chain, sender, sequence, ok := parseResource(name)

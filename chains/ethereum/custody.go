@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/erc20"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -23,7 +24,8 @@ const custodyBatch = 100
 // Custody implements chains.Chain: balances of the vaults and of the deposit
 // addresses that the question lists, at the block's hash, which is one of the
 // follower's own. A node without that block in its best chain refuses.
-func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
+func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (_ chains.Held, failure error) {
+	defer endpoint.Contain(&failure)
 	h, err := c.custody(ctx, v, cur, ask)
 	if err != nil {
 		return chains.Held{}, fmt.Errorf("custody of %s on %s at %d: %w", ask.Asset, c.name, ask.Height, err)

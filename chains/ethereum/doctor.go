@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"math/big"
 	"slices"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/erc20"
-	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/chains/internal/probe"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -26,18 +24,10 @@ import (
 // A slot lasts 12 seconds, so these are 10 and 50 missed slots in a row.
 const lateBlock, stalledBlock = 2 * time.Minute, 10 * time.Minute
 
-// sample is a block that a diagnosis has read and verified.
-type sample struct {
-	header *types.Header
-	txs    types.Transactions
-}
-
-func (s sample) hash() string { return s.header.Hash().Hex() }
-
 // Diagnose implements chains.Diagnoser.
 func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) []chains.Finding {
 	r := probe.Start(ctx, c.rpc.at.Client, func(ctx context.Context) error { return probe.Named("eth_chainId", c.Reach(ctx)) })
-	var head, busy sample
+	head, busy := new(block), new(block)
 	if c.rollup != nil {
 		c.rollup.diagnose(ctx, r, cur, now)
 	} else if r.Check("blocks", func() chains.Finding {
@@ -49,15 +39,15 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 		head, busy, err = c.probeBlocks(ctx, best-min(best, chunkBlocks-1), best)
 		return probe.Result(err, "verified the newest blocks, up to %d", best)
 	}) {
-		r.Check("sync", func() chains.Finding { return c.probeSync(ctx, head, now) })
+		r.Check("sync", func() chains.Finding { return c.probeSync(ctx, head.header, now) })
 		r.Check("receipts", func() chains.Finding {
-			return probe.Result(c.probeReceipts(ctx, busy), "verified the receipts of block %d", busy.header.Number)
+			return probe.Result(c.probeReceipts(ctx, busy), "verified the receipts of block %d", busy.Height)
 		})
 		r.Check("history", func() chains.Finding {
 			const advice = "Use a chain node that keeps the bodies, receipts and logs of this block and all later ones."
-			return probe.History(c.param, cur, head.header.Number.Uint64(), advice, func(height uint64) error {
+			return probe.History(c.param, cur, head.Height, advice, func(height uint64) error {
 				// Receipts can be checked only in a block that has transactions.
-				_, old, err := c.probeBlocks(ctx, height, min(height+3, head.header.Number.Uint64()))
+				_, old, err := c.probeBlocks(ctx, height, min(height+3, head.Height))
 				if err != nil {
 					return err
 				}
@@ -84,30 +74,23 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 
 // probeBlocks reads a range of blocks as the follower does. It returns the last one, and the last
 // one with transactions if there is one.
-func (c *Chain) probeBlocks(ctx context.Context, from, to uint64) (last, busy sample, err error) {
-	blocks, err := c.blocks(ctx, from, to)
+func (c *Chain) probeBlocks(ctx context.Context, from, to uint64) (last, busy *block, err error) {
+	blocks, err := c.blocks(ctx, heightsOf(from, to))
 	if err != nil {
-		return last, busy, probe.Named("eth_getBlockByNumber", err)
+		return new(block), new(block), probe.Named("eth_getBlockByNumber", err)
 	}
-	for i, raw := range blocks {
-		height := from + uint64(i)
-		if last.header, last.txs, err = parseBlock(raw); err == nil {
-			_, _, err = c.scan(raw, height, new(follow.State).Want(chains.View{}))
-		}
-		if err != nil {
-			return last, busy, fmt.Errorf("block %d: %w", height, err)
-		}
-		if len(last.txs) > 0 || len(busy.txs) == 0 {
+	for _, last = range blocks {
+		if busy == nil || len(last.txs) > 0 || len(busy.txs) == 0 {
 			busy = last
 		}
 	}
 	return last, busy, nil
 }
 
-func (c *Chain) probeSync(ctx context.Context, head sample, now time.Time) chains.Finding {
+func (c *Chain) probeSync(ctx context.Context, head header, now time.Time) chains.Finding {
 	var syncing any
 	err := c.rpc.CallContext(ctx, &syncing, "eth_syncing")
-	f := probe.Age("block", time.Unix(int64(head.header.Time), 0), now, lateBlock, stalledBlock)
+	f := probe.Age("block", head.made(), now, lateBlock, stalledBlock)
 	switch {
 	case f.Verdict != chains.Passed:
 		return f
@@ -119,8 +102,8 @@ func (c *Chain) probeSync(ctx context.Context, head sample, now time.Time) chain
 	return f
 }
 
-func (c *Chain) probeReceipts(ctx context.Context, b sample) error {
-	_, err := c.execution(ctx, b.hash())
+func (c *Chain) probeReceipts(ctx context.Context, b *block) error {
+	_, err := c.execution(ctx, b.Hash)
 	if len(b.txs) == 0 && errors.Is(err, errNoReceipt) {
 		return nil
 	}
@@ -128,14 +111,14 @@ func (c *Chain) probeReceipts(ctx context.Context, b sample) error {
 }
 
 // probeLogs asks for transfers of any token and, where that is refused, of the listed ones.
-func (c *Chain) probeLogs(ctx context.Context, b sample) chains.Finding {
+func (c *Chain) probeLogs(ctx context.Context, b *block) chains.Finding {
 	query := func(contracts ...string) chains.Finding {
 		var logs []types.Log
-		err := transport(c.rpc.CallContext(ctx, &logs, "eth_getLogs", transferFilter(b.hash(), contracts...)))
+		err := transport(c.rpc.CallContext(ctx, &logs, "eth_getLogs", transferFilter(b.Hash, contracts...)))
 		if err == nil && logs == nil {
 			err = errors.New("the result is null instead of a list")
 		}
-		return probe.Result(probe.Named("eth_getLogs", err), "lists the token transfers of block %d", b.header.Number)
+		return probe.Result(probe.Named("eth_getLogs", err), "lists the token transfers of block %d", b.Height)
 	}
 	all := query()
 	if all.Verdict != chains.Failed || len(c.tokens) == 0 {
@@ -148,8 +131,8 @@ func (c *Chain) probeLogs(ctx context.Context, b sample) chains.Finding {
 		"only filters that name a contract are accepted")
 }
 
-func (c *Chain) probeFinality(ctx context.Context, head sample, now time.Time) chains.Finding {
-	w, err := c.says(ctx, head.hash())
+func (c *Chain) probeFinality(ctx context.Context, head *block, now time.Time) chains.Finding {
+	w, err := c.says(ctx, head.Hash)
 	if err != nil {
 		return probe.Result(err, "")
 	}
@@ -170,7 +153,7 @@ func (c *Chain) probeFinality(ctx context.Context, head sample, now time.Time) c
 
 // probeBalances tries both ways of reading balances: custody asks for each address, and the search
 // for deposits runs balancesCode.
-func (c *Chain) probeBalances(ctx context.Context, head sample) chains.Finding {
+func (c *Chain) probeBalances(ctx context.Context, head *block) chains.Finding {
 	if _, err := c.oneByOne(ctx, []string{address.EthereumAddress(stranger(0))}, stateOf(head)); err != nil {
 		return probe.Result(probe.Named("eth_getBalance", err), "")
 	}
@@ -187,7 +170,7 @@ func (c *Chain) probeBalances(ctx context.Context, head sample) chains.Finding {
 	return probe.Pass("reads %d balances in one call", balancesAtOnce)
 }
 
-func (c *Chain) probeToken(ctx context.Context, token string, head sample) chains.Finding {
+func (c *Chain) probeToken(ctx context.Context, token string, head *block) chains.Finding {
 	data := erc20.BalanceOf + common.Bytes2Hex(common.LeftPadBytes(stranger(0).Bytes(), 32))
 	var balance hexutil.Bytes
 	err := c.rpc.CallContext(ctx, &balance, "eth_call", map[string]string{"to": token, "data": data}, stateOf(head))
@@ -197,15 +180,16 @@ func (c *Chain) probeToken(ctx context.Context, token string, head sample) chain
 	return probe.Result(probe.Named("eth_call", transport(err)), "the contract reports balances")
 }
 
-func (c *Chain) probeTransactions(ctx context.Context, b sample) chains.Finding {
+func (c *Chain) probeTransactions(ctx context.Context, b *block) chains.Finding {
 	for _, block := range []string{"latest", "pending"} {
 		if err := c.rpc.CallContext(ctx, new(hexutil.Uint64), "eth_getTransactionCount", stranger(0), block); err != nil {
 			return probe.Result(probe.Named("eth_getTransactionCount", transport(err)), "")
 		}
 	}
 	id := common.Hash{1}
-	if len(b.txs) > 0 {
-		id = b.txs[0].Hash()
+	// A rollup's first transaction is a system transaction.
+	if i := slices.IndexFunc(b.txs, func(tx transaction) bool { return tx.decode() != nil }); i >= 0 {
+		id = b.txs[i].id
 	}
 	_, _, err := c.PaidTo(ctx, id.Hex())
 	if err = probe.Named("eth_getTransactionByHash", err); asRPC(err) && !unknown(err) && !probe.Missing(err) {
@@ -215,6 +199,15 @@ func (c *Chain) probeTransactions(ctx context.Context, b sample) chains.Finding 
 		err = probe.Named("eth_getTransactionReceipt", transport(c.rpc.CallContext(ctx, new(json.RawMessage), "eth_getTransactionReceipt", id)))
 		if asRPC(err) || probe.Missing(err) {
 			return probe.Warn(err, "Without this call, a block whose receipts exceed one response cannot be read.", "a single receipt cannot be looked up now")
+		}
+	}
+	if err == nil && len(b.txs) > 0 {
+		var raw hexutil.Bytes
+		if c.rpc.CallContext(ctx, &raw, "eth_getRawTransactionByBlockHashAndIndex", b.Hash, hexutil.Uint(0)) != nil {
+			if err := c.rpc.CallContext(ctx, &raw, "eth_getRawTransactionByHash", b.txs[0].id); err != nil {
+				return probe.Warn(probe.Named("eth_getRawTransactionByHash", transport(err)),
+					"Without this call, the node stops at the first transaction of a new type.", "the bytes of a transaction cannot be fetched")
+			}
 		}
 	}
 	return probe.Result(err, "reports nonces and transactions")
@@ -231,7 +224,7 @@ func (c *Chain) probeFees(ctx context.Context) chains.Finding {
 	return probe.Result(probe.Named("eth_estimateGas", err), "suggests a priority fee and estimates gas")
 }
 
-func (c *Chain) probeBatches(ctx context.Context, head sample) chains.Finding {
+func (c *Chain) probeBatches(ctx context.Context, head *block) chains.Finding {
 	return probe.Limit(custodyBatch, "calls in one batch", func(n int) error {
 		batch := make([]rpc.BatchElem, n)
 		for i := range batch {
@@ -241,8 +234,8 @@ func (c *Chain) probeBatches(ctx context.Context, head sample) chains.Finding {
 	})
 }
 
-func stateOf(b sample) map[string]any {
-	return map[string]any{"blockHash": b.hash(), "requireCanonical": true}
+func stateOf(b *block) map[string]any {
+	return map[string]any{"blockHash": b.Hash, "requireCanonical": true}
 }
 
 // stranger returns the i-th of a series of addresses that have no code and no known key.

@@ -105,7 +105,7 @@ func TestBlindEthereumViewIsReported(t *testing.T) {
 		if o, _ := catchUp(t, c, v, nil); !errors.Is(o.Stuck, cause) || (o.Fee == nil) != (cause != nil) {
 			t.Errorf("fees %v, stuck: %v, want %v", o.Fee, o.Stuck, cause)
 		}
-		if f := c.probeFinality(t.Context(), sample{header: p.header(before)}, time.Now()); (f.Verdict == chains.Failed) != (cause != nil) {
+		if f := c.probeFinality(t.Context(), &block{header: mustParse(t, p.header(before))}, time.Now()); (f.Verdict == chains.Failed) != (cause != nil) {
 			t.Errorf("with the cause %v, the doctor finds %+v", cause, f)
 		}
 	}
@@ -122,4 +122,13 @@ func TestFinalityOfOtherNetworks(t *testing.T) {
 			t.Errorf("chain %d after an idle day: %v", id, err)
 		}
 	}
+}
+
+func mustParse(t *testing.T, h any) header {
+	t.Helper()
+	parsed, err := parseHeader(marshal(t, h))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/erc20"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -64,7 +65,8 @@ func (c *Chain) estimates(ctx context.Context, asks map[string]ledger.GasAsk) ([
 
 // Estimate returns the gas that a payment needs, or 0 if it would fail. For a token payout, this is
 // at least what a recipient without tokens needs, unless the token rejects unknown recipients.
-func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
+func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (_ uint64, failure error) {
+	defer endpoint.Contain(&failure)
 	need, err := c.currentEstimate(ctx, ask)
 	if err != nil || need == 0 {
 		return need, err

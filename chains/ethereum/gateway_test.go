@@ -1,7 +1,6 @@
 package ethereum
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -117,13 +116,6 @@ func TestUnknownBlockFormatSuggestsAnUpgrade(t *testing.T) {
 	f.url = rewriter(t, f.url, field, changed)
 	if found := probetest.Expect(t, complaints(f), "blocks", chains.Failed, ""); !strings.Contains(found.Advice, "upgrade Coffer") {
 		t.Errorf("advice: %s", found.Advice)
-	}
-	p, _, _ := newProvider(t, 1, 1)
-	block := string(marshal(t, p.answer("eth_getBlockByNumber", []json.RawMessage{[]byte(`"0x1"`), []byte("true")})))
-	for old, forked := range map[string]string{field: changed, `"type":"0x2"`: `"type":"0x55"`} {
-		if _, _, err := parseBlock([]byte(strings.ReplaceAll(block, old, forked))); !errors.Is(err, chains.ErrBlockFormat) || !errors.Is(err, chains.ErrEndpoint) {
-			t.Errorf("with %s: %v", forked, err)
-		}
 	}
 }
 

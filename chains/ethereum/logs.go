@@ -112,17 +112,17 @@ func (c *Chain) mayBeCut(logs []types.Log) bool {
 	return len(logs) == 0 || int64(len(logs)) >= min(c.longest.Load(), longList)
 }
 
-// receiptLogs returns all logs of a block from its verified receipts.
-func (c *Chain) receiptLogs(ctx context.Context, block string) ([]types.Log, error) {
-	x, err := c.execution(ctx, block)
+// receiptLogs returns all transfers of a block from its verified receipts.
+func (c *Chain) receiptLogs(ctx context.Context, hash string) ([]types.Log, error) {
+	b, err := c.execution(ctx, hash)
 	if err != nil {
-		return nil, fmt.Errorf("receipts of block %s: %w", block, err)
+		return nil, fmt.Errorf("receipts of block %s: %w", hash, err)
 	}
 	var logs []types.Log
-	for i, r := range x.receipts {
-		for _, l := range r.Logs {
-			logs = append(logs, *l)
-			logs[len(logs)-1].TxHash = x.txs[i].Hash() // The header does not cover the one that the node named.
+	for _, tx := range b.txs {
+		for _, l := range tx.receipt.transfers {
+			l.Index, l.TxHash = tx.receipt.firstLog+l.Index, tx.id // The header does not cover those that the node named.
+			logs = append(logs, l)
 		}
 	}
 	return logs, nil

@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -14,6 +15,7 @@ import (
 // The address is empty if the chain node knows no such transaction. Transfers made by a contract are not
 // detected. Deposits are found from balances, so this call is needed to look one up by its transaction.
 func (c *Chain) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
+	defer endpoint.Contain(&err)
 	var tx *struct {
 		To          *common.Address
 		Value       hexutil.Big

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -111,6 +112,7 @@ func (r *rollup) retries(b setback, surveyed bool) bool {
 }
 
 func (r *rollup) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
+	defer endpoint.Contain(&err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, err := r.load(r.progress.Resume(cur))

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
+
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
@@ -68,7 +70,7 @@ func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []stri
 	}
 	for first := true; s.Next <= end.Height && (first || more()); first = false {
 		chunk := hits.heights[:min(len(hits.heights), int(r.whole.size()))]
-		blocks, err := r.readHits(ctx, chunk, hits.hashes)
+		blocks, err := r.readHits(ctx, chunk, hits.hashes, w)
 		if err != nil {
 			return err
 		}
@@ -108,7 +110,7 @@ func (r *rollup) readBackward(ctx context.Context, s *rollupState, first, last u
 	upto := last + 1
 	for upto > first && (upto > last || more()) {
 		rest := max(len(hits.heights)-int(r.whole.size()), 0)
-		blocks, err := r.readHits(ctx, hits.heights[rest:], hits.hashes)
+		blocks, err := r.readHits(ctx, hits.heights[rest:], hits.hashes, w)
 		if err == nil && len(blocks) > 0 && upto-1 > s.Final {
 			head, _ := s.Head()
 			var stays bool
@@ -161,50 +163,52 @@ func (h rangeHits) enterIgnored(s *rollupState, from, to uint64) {
 
 // searchRange finds the transfers to some addresses in a range.
 func (r *rollup) searchRange(ctx context.Context, from, to uint64, addresses []string, w follow.Want) (hits rangeHits, err error) {
-	q, err := r.transfers(ctx, from, to, addresses)
-	if err != nil {
-		return hits, fmt.Errorf("logs: %w", err)
-	}
-	hits.hashes = q.crowded
-	for i := range q.logs {
-		l := &q.logs[i]
-		t, ok := parseTransfer(l)
+	hits.hashes = map[uint64]string{}
+	q := &logSearch{rollup: r, crowded: func(height uint64) { hits.hashes[height] = "" }}
+	q.found = func(l types.Log) error {
+		t, ok := parseTransfer(&l)
 		switch _, listed := r.tokens[t.token]; {
 		case l.Removed || l.BlockNumber < from || l.BlockNumber > to:
-			return hits, fmt.Errorf("%w: a log belongs to another range", chains.ErrEndpoint)
+			return fmt.Errorf("%w: a log belongs to another range", chains.ErrEndpoint)
 		case !ok || t.fits && t.amount.IsZero() || !w.Address(t.to, l.BlockNumber):
 		case listed && t.fits:
 			hits.hashes[l.BlockNumber] = l.BlockHash.Hex()
 		default:
 			f := follow.Found{Block: follow.Block{Height: l.BlockNumber, Hash: l.BlockHash.Hex()}}
-			if err := r.enter(ctx, q.logs[i:i+1], &f, w); err != nil {
-				return hits, err
-			}
-			hits.ignored = append(hits.ignored, f)
+			err := r.enter(ctx, []types.Log{l}, &f, w)
+			hits.ignored = append(hits.ignored[max(len(hits.ignored)+1-follow.MaxIgnored, 0):], f)
+			return err
 		}
+		return nil
+	}
+	if err := q.run(ctx, from, to, addresses); err != nil {
+		return hits, fmt.Errorf("logs: %w", err)
 	}
 	hits.heights = slices.Sorted(maps.Keys(hits.hashes))
 	return hits, nil
 }
 
 // readHits returns the blocks that the logs name. Deposits are taken only from their verified receipts.
-func (r *rollup) readHits(ctx context.Context, heights []uint64, hashes map[uint64]string) ([]*rollupBlock, error) {
+func (r *rollup) readHits(ctx context.Context, heights []uint64, hashes map[uint64]string, w follow.Want) ([]*block, error) {
+	if err := w.MakeRoom(); err != nil {
+		return nil, err
+	}
 	blocks, err := r.blocksAt(ctx, heights, hashes)
-	if slices.ContainsFunc(blocks, func(b *rollupBlock) bool { return hashes[b.Height] != "" && hashes[b.Height] != b.Hash }) {
+	if slices.ContainsFunc(blocks, func(b *block) bool { return hashes[b.Height] != "" && hashes[b.Height] != b.Hash }) {
 		return nil, errReorganized
 	}
 	return blocks, err
 }
 
 // deposits returns a block's transfers of listed tokens to watched addresses, with the IDs that they have on Ethereum.
-func (r *rollup) deposits(b *rollupBlock, w follow.Want) follow.Found {
+func (r *rollup) deposits(b *block, w follow.Want) follow.Found {
 	f := follow.Found{Block: follow.Block{Height: b.Height, Hash: b.Hash}}
 	for _, tx := range b.txs {
-		for place, l := range tx.receipt.Logs {
-			t, ok := parseTransfer(l)
+		for _, l := range tx.receipt.transfers {
+			t, ok := parseTransfer(&l)
 			if asset, listed := r.tokens[t.token]; ok && listed && t.fits && !t.amount.IsZero() && w.Address(t.to, b.Height) {
 				f.Inflows = append(f.Inflows, ledger.InflowFact{
-					Chain: r.name, ID: address.OnNetwork(r.name, fmt.Sprintf("%s:%d", tx.id.Hex(), place)), Address: t.to, Asset: asset,
+					Chain: r.name, ID: address.OnNetwork(r.name, fmt.Sprintf("%s:%d", tx.id.Hex(), l.Index)), Address: t.to, Asset: asset,
 					Amount: t.amount, Height: b.Height, Block: b.Hash,
 				})
 			}

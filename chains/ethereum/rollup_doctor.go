@@ -20,7 +20,7 @@ const neededState = time.Hour
 // diagnose runs the checks of a rollup, between those of the network and of broadcasting.
 func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor, now time.Time) {
 	var latest, safe, final header
-	var head sample
+	var head *block
 	if !run.Check("blocks", func() chains.Finding {
 		if _, err := r.Best(ctx); err != nil {
 			return probe.Result(probe.Named("eth_blockNumber", err), "")
@@ -31,17 +31,10 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 		}
 		final, safe, latest = found[0], found[1], found[2]
 		// The newest blocks may not have reached every node behind a load balancer.
-		b, err := r.block(ctx, latest.Height-min(latest.Height, 2), "")
-		if err != nil {
+		if head, err = r.block(ctx, latest.Height-min(latest.Height, 2), ""); err != nil {
 			return probe.Result(err, "")
 		}
-		head.header = b.full
-		for _, tx := range b.txs {
-			if tx.decoded != nil {
-				head.txs = append(head.txs, tx.decoded)
-			}
-		}
-		return probe.Pass("verified the transactions and receipts of block %d", b.Height)
+		return probe.Pass("verified the transactions and receipts of block %d", head.Height)
 	}) {
 		return
 	}
@@ -49,7 +42,7 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 		if r.quiet(latest, final) && now.Sub(latest.made()) > lateBlock {
 			return probe.Warn(nil, "Compare the newest block with a block explorer.", "the network is idle, or the chain node has stopped at block %d", latest.Height)
 		}
-		return r.probeSync(ctx, sample{header: cmp.Or(latest.full, head.header)}, now)
+		return r.probeSync(ctx, cmp.Or(latest, head.header), now)
 	})
 	run.Check("history", func() chains.Finding {
 		const advice = "Use a chain node that keeps the bodies, receipts and logs of this block and all later ones."
@@ -62,7 +55,7 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 			return err
 		})
 	})
-	run.Check("logs", func() chains.Finding { return r.probeRanges(ctx, head.header.Number.Uint64()) })
+	run.Check("logs", func() chains.Finding { return r.probeRanges(ctx, head.Height) })
 	run.Check("finality", func() chains.Finding { return r.probeState(ctx, now, latest, safe, final) })
 	run.Check("balances", func() chains.Finding {
 		if _, err := r.readEach(ctx, "", strangers(1), stateOf(head)); err != nil {

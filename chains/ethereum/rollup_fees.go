@@ -29,19 +29,18 @@ const (
 )
 
 // cost returns what a transaction took from its sender beside its value. On Arbitrum, the gas includes the data fee.
-func (r *rollup) cost(h header, receipt rollupReceipt) (fixed.Int, error) {
-	gas, err := cost(receipt.Receipt)
+func (r *rollup) cost(h header, fees *receipt) (fixed.Int, error) {
+	gas, err := cost(fees)
 	if err != nil || r.param.Kind != address.KindOP {
 		return gas, err
 	}
-	fees := receipt.op
 	if fees.L1Fee == nil {
 		return fixed.Int{}, fmt.Errorf("%w: receipt without an L1 fee", chains.ErrEndpoint)
 	}
 	wei := new(big.Int).SetBytes(gas.Bytes())
 	wei.Add(wei, fees.L1Fee.ToInt())
 	if fees.OperatorFeeScalar != nil { // A receipt has no operator fee if both of its parameters are zero.
-		scaled := new(big.Int).Mul(new(big.Int).SetUint64(receipt.GasUsed), fees.OperatorFeeScalar.ToInt())
+		scaled := new(big.Int).Mul(new(big.Int).SetUint64(fees.gasUsed), fees.OperatorFeeScalar.ToInt())
 		// The Jovian upgrade changed the formula, and raised the version of the header's extra data from 0.
 		if extra := h.full.Extra; len(extra) == 9 && extra[0] == 0 {
 			wei.Add(wei, scaled.Div(scaled, big.NewInt(1_000_000)))

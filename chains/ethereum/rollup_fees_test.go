@@ -103,13 +103,13 @@ func TestRollupCostsMatchTheBalance(t *testing.T) {
 
 func TestOperatorFee(t *testing.T) {
 	r := newModel(t, address.KindOP).adapter(t).rollup
-	receipt := rollupReceipt{Receipt: &types.Receipt{GasUsed: 21_001, EffectiveGasPrice: big.NewInt(10)}}
+	number := func(n int64) *hexutil.Big { return (*hexutil.Big)(big.NewInt(n)) }
+	receipt := &receipt{gasUsed: 21_001, receiptFields: receiptFields{EffectiveGasPrice: number(10)}}
 	isthmus, jovian := make([]byte, 9), append([]byte{1}, make([]byte, 16)...)
 	if _, err := r.cost(header{full: &types.Header{Extra: jovian}}, receipt); !errors.Is(err, chains.ErrEndpoint) {
 		t.Errorf("a receipt without an L1 fee: %v", err)
 	}
-	number := func(n int64) *hexutil.Big { return (*hexutil.Big)(big.NewInt(n)) }
-	receipt.op.L1Fee, receipt.op.OperatorFeeScalar, receipt.op.OperatorFeeConstant = number(3), number(1_500), number(7)
+	receipt.L1Fee, receipt.OperatorFeeScalar, receipt.OperatorFeeConstant = number(3), number(1_500), number(7)
 	for operator, extra := range map[uint64][]byte{31 + 7: isthmus, 3_150_150_000 + 7: jovian} {
 		if got, err := r.cost(header{full: &types.Header{Extra: extra}}, receipt); err != nil || got != fixed.New(210_010+3+operator) {
 			t.Errorf("with the extra data %x: %s, %v", extra, got, err)

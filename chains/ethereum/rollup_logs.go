@@ -40,31 +40,26 @@ func (r *rollup) logLimits() logLimits {
 	return r.limits
 }
 
-// logSearch collects the Transfer events of a range.
+// logSearch finds the Transfer events of a range. It keeps none, because their number has no limit.
 type logSearch struct {
 	*rollup
-	logs []types.Log
-	// crowded are the heights of the blocks that have more events than one answer holds, each with an empty hash.
-	crowded map[uint64]string
+	found   func(types.Log) error
+	crowded func(height uint64) // The block has more events than one answer holds.
 }
 
-// transfers returns the Transfer events to some addresses in a range, and learns the endpoint's limits on the way.
+// run finds the Transfer events to some addresses in a range, and learns the endpoint's limits on the way.
 // They are kept even if it fails, because a rate limit may never allow all the queries that a long range needs.
-func (r *rollup) transfers(ctx context.Context, from, to uint64, addresses []string) (*logSearch, error) {
-	r.limits = r.logLimits()
-	q := &logSearch{rollup: r, crowded: map[uint64]string{}}
+func (q *logSearch) run(ctx context.Context, from, to uint64, addresses []string) error {
+	q.limits = q.logLimits()
 	recipients := make([]common.Hash, len(addresses))
 	for i, a := range addresses {
 		recipients[i] = common.HexToHash(a)
 	}
-	if err := q.collect(ctx, from, to, recipients, false); err != nil {
-		var slow net.Error
-		if errors.As(err, &slow) && slow.Timeout() && ctx.Err() == nil {
-			r.limits.blocks = max(min(to-from+1, r.limits.blocks)/2, 1)
-		}
-		return nil, err
+	err := q.collect(ctx, from, to, recipients, false)
+	if slow, ok := errors.AsType[net.Error](err); ok && slow.Timeout() && ctx.Err() == nil {
+		q.limits.blocks = max(min(to-from+1, q.limits.blocks)/2, 1)
 	}
-	return q, nil
+	return err
 }
 
 // collect splits a query until the endpoint answers it. Anybody can send events to our addresses, so a lasting limit
@@ -90,7 +85,11 @@ func (q *logSearch) collect(ctx context.Context, from, to uint64, recipients []c
 	listed = listed || q.limits.listedOnly
 	logs, err := q.query(ctx, from, to, recipients, listed)
 	if err == nil && len(logs) < longList {
-		q.logs = append(q.logs, logs...)
+		for _, l := range logs {
+			if err := q.found(l); err != nil {
+				return err
+			}
+		}
 		return nil
 	}
 	if err != nil {
@@ -109,7 +108,7 @@ func (q *logSearch) collect(ctx context.Context, from, to uint64, recipients []c
 	case from < to:
 		return split(from + (to-from)/2)
 	}
-	q.crowded[from] = ""
+	q.crowded(from)
 	return nil
 }
 

@@ -1,15 +1,13 @@
 package ethereum
 
 import (
-	"errors"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -61,10 +59,13 @@ func TestAForeignTypeHasFewFields(t *testing.T) {
 	}
 }
 
-func TestEmptyRollupTransactionsQueueNoRequests(t *testing.T) {
-	var requests rawRequests
-	_, err := requests.encode(header{}, []byte(`{"transactions":[`+strings.Repeat("{},", 1000)+"{}]}"))
-	if !errors.Is(err, chains.ErrEndpoint) || len(requests.byIndex) > 0 {
-		t.Errorf("%d requests are queued: %v", len(requests.byIndex), err)
+func TestTheCacheOfBlocksIsBoundedInBytes(t *testing.T) {
+	var cache blockCache
+	large := &block{header: header{full: new(types.Header)}, txs: []transaction{{raw: make([]byte, cachedBytes/3)}}}
+	for range cachedBlocks {
+		cache.add(large)
+	}
+	if len(cache.blocks) != 2 {
+		t.Errorf("%d blocks are cached", len(cache.blocks))
 	}
 }

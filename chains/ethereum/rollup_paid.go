@@ -3,7 +3,6 @@ package ethereum
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/coffer-network/coffer/chains"
@@ -55,11 +54,11 @@ func (r *rollup) feePaid(ctx context.Context, tx minedTx) (fixed.Int, error) {
 	if err != nil {
 		return fee, err
 	}
-	i := slices.IndexFunc(b.txs, func(t rollupTx) bool { return t.id.Hex() == tx.txid })
-	if b.Hash != tx.block || i < 0 {
+	mined, ok := b.find(tx.txid)
+	if b.Hash != tx.block || !ok {
 		return fee, fmt.Errorf("%w: its block %d is not that of transaction %s", chains.ErrBehind, tx.height, tx.txid)
 	}
-	if fee, err = r.cost(b.header, b.txs[i].receipt); err != nil {
+	if fee, err = r.cost(b.header, mined.receipt); err != nil {
 		r.verified.drop(b.Hash) // The next answer may be complete.
 		return fee, err
 	}

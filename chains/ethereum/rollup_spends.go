@@ -3,6 +3,7 @@ package ethereum
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -168,7 +169,7 @@ type nonceSearch struct {
 	sender string
 	latest uint64
 	counts map[uint64]uint64 // the sender's nonce after the block at a height
-	last   *rollupBlock      // the block that was read last, which often has the next spend too
+	last   *block            // the block that was read last, which often has the next spend too
 }
 
 func (q *nonceSearch) count(ctx context.Context, height uint64) (uint64, error) {
@@ -325,23 +326,22 @@ func (q *nonceSearch) walk(ctx context.Context, nonce, upto uint64) (left uint64
 	name, floor := q.resource(nonce), q.s.floor()
 	q.searches.walks[name] = upto
 	for end := max(floor, upto-min(upto, stepBlocks)); upto > end; q.searches.walks[name] = upto {
-		from := max(end, upto-min(upto, chunkBlocks))
-		blocks, err := q.blocks(ctx, from, upto-1)
+		from := max(end, upto-min(upto, uint64(q.whole.size())))
+		blocks, err := q.bodies(ctx, heightsOf(from, upto-1))
 		if err != nil {
 			return upto - floor, err
 		}
 		for i, raw := range blocks {
-			var b *struct {
-				Transactions []struct {
-					From  common.Address
-					Nonce *hexutil.Big
-				}
-			}
+			var b *struct{ Transactions []json.RawMessage }
 			if err := bounded.JSON(raw, &b); err != nil || b == nil {
 				return upto - floor, fmt.Errorf("%w: block %d cannot be read", chains.ErrEndpoint, from+uint64(i))
 			}
-			for _, tx := range b.Transactions {
-				if tx.From == common.HexToAddress(q.sender) && tx.Nonce != nil && tx.Nonce.ToInt().Uint64() == nonce {
+			for _, text := range b.Transactions {
+				var tx struct { // A new type may give these fields another form.
+					From  common.Address
+					Nonce *hexutil.Uint64
+				}
+				if json.Unmarshal(text, &tx) == nil && tx.From == common.HexToAddress(q.sender) && tx.Nonce != nil && uint64(*tx.Nonce) == nonce {
 					return 0, q.takeExact(ctx, from+uint64(i), nonce)
 				}
 			}
@@ -368,7 +368,7 @@ func (q *nonceSearch) takeExact(ctx context.Context, height, nonce uint64) error
 	}
 	// The nonces that led here may be of another branch or a lagging server, and a foreign spend halts payouts.
 	b, sender := q.last, common.HexToAddress(q.sender)
-	if !slices.ContainsFunc(b.txs, func(tx rollupTx) bool { return tx.mayConsume(sender, nonce) }) {
+	if !slices.ContainsFunc(b.txs, func(tx transaction) bool { return tx.mayConsume(sender, nonce) }) {
 		return fmt.Errorf("%w: nothing in block %d consumes nonce %d", chains.ErrEndpoint, height, nonce)
 	}
 	q.s.Spends[q.resource(nonce)] = follow.Spend{Resource: q.resource(nonce), TxID: b.Hash, Payload: b.Hash, Height: height, Block: b.Hash}
@@ -381,14 +381,15 @@ var senderField = map[byte]int{opDepositType: 1, 0x65: 1, 0x66: 2, 0x68: 2}
 
 // mayConsume reports whether a transaction can consume a nonce without being signed with it: it is of a foreign type and
 // its verified bytes name the address as its sender, or it carries the address's authorization.
-func (tx rollupTx) mayConsume(sender common.Address, nonce uint64) bool {
-	if tx.decoded == nil {
+func (tx transaction) mayConsume(sender common.Address, nonce uint64) bool {
+	decoded := tx.decode()
+	if decoded == nil {
 		fields := typedFields(tx.raw)
 		var from common.Address
 		i, known := senderField[tx.raw[0]]
 		return known && i < len(fields) && rlp.DecodeBytes(fields[i], &from) == nil && from == sender
 	}
-	return slices.ContainsFunc(tx.decoded.SetCodeAuthorizations(), func(a types.SetCodeAuthorization) bool {
+	return slices.ContainsFunc(decoded.SetCodeAuthorizations(), func(a types.SetCodeAuthorization) bool {
 		authority, err := a.Authority()
 		return err == nil && authority == sender && a.Nonce == nonce
 	})
@@ -396,20 +397,21 @@ func (tx rollupTx) mayConsume(sender common.Address, nonce uint64) bool {
 
 // take enters the sender's signed transaction with a nonce, if a block has it. Its outcome follows from the block's
 // hash, and is shown only once the block is final. Its fee does not follow from the hash, and is left to feePaid.
-func (q *nonceSearch) take(b *rollupBlock, nonce uint64) (found bool) {
+func (q *nonceSearch) take(b *block, nonce uint64) (found bool) {
 	for _, tx := range b.txs {
-		if tx.decoded == nil || tx.decoded.Nonce() != nonce {
+		decoded := tx.decode()
+		if decoded == nil || decoded.Nonce() != nonce {
 			continue
 		}
-		if from, err := types.Sender(q.signer, tx.decoded); err != nil || from != common.HexToAddress(q.sender) {
+		if from, err := types.Sender(q.signer, decoded); err != nil || from != common.HexToAddress(q.sender) {
 			continue
 		}
-		p := follow.Spend{Resource: q.resource(nonce), TxID: tx.id.Hex(), Payload: q.signer.Hash(tx.decoded).Hex(), Height: b.Height, Block: b.Hash}
-		if to := tx.decoded.To(); to != nil {
+		p := follow.Spend{Resource: q.resource(nonce), TxID: tx.id.Hex(), Payload: q.signer.Hash(decoded).Hex(), Height: b.Height, Block: b.Hash}
+		if to := decoded.To(); to != nil {
 			// Both calls fail only for a transaction that the ledger cannot have planned, whose outcome is never shown.
-			value, _ := fixed.FromBytes(tx.decoded.Value().Bytes())
-			p.Outcome, p.Kept, _ = q.outcome(tx.receipt.Receipt, &ledger.EthereumTx{
-				From: q.sender, To: address.EthereumAddress(*to), Value: value, Data: tx.decoded.Data(),
+			value, _ := fixed.FromBytes(decoded.Value().Bytes())
+			p.Outcome, p.Kept, _ = q.outcome(tx.receipt, &ledger.EthereumTx{
+				From: q.sender, To: address.EthereumAddress(*to), Value: value, Data: decoded.Data(),
 			})
 		}
 		q.s.Spends[p.Resource] = p

@@ -18,7 +18,7 @@ import (
 func TestRollupReadsForeignSendersFromBytes(t *testing.T) {
 	sender, recipient := common.Address{7}, common.Address{0x42}
 	for _, tx := range slices.Concat(foreignTxs(address.KindOP, sender), foreignTxs(address.KindNitro, sender)) {
-		verified, raises := rollupTx{raw: tx.raw}, slices.Contains([]byte{0x7e, 0x65, 0x66, 0x68}, tx.raw[0])
+		verified, raises := transaction{raw: tx.raw}, slices.Contains([]byte{0x7e, 0x65, 0x66, 0x68}, tx.raw[0])
 		if verified.mayConsume(sender, 0) != raises || verified.mayConsume(recipient, 0) {
 			t.Errorf("type %#x", tx.raw[0])
 		}

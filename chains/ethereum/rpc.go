@@ -2,6 +2,7 @@ package ethereum
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,15 +23,30 @@ import (
 // caller is the client of the member's endpoint. Its errors contain no credentials.
 type caller struct {
 	*rpc.Client
-	at *endpoint.Endpoint
+	at      *endpoint.Endpoint
+	maxHeld int
 }
 
 // CallContext makes one call.
 func (n caller) CallContext(ctx context.Context, result any, method string, args ...any) error {
-	return n.at.Hide(decodeRejection(n.Client.CallContext(ctx, &nonEmpty{result}, method, args...)))
+	return n.shorten(decodeRejection(n.Client.CallContext(ctx, &nonEmpty{ctx, result}, method, args...)))
 }
 
-// rejection is a JSON-RPC error that arrived with an HTTP error status. It implements rpc.Error.
+// shorten removes the credentials from an error, and all but the beginning of what the endpoint has sent. A batch keeps
+// the error of each call.
+func (n caller) shorten(err error) error {
+	const maxBytes = 4 << 10
+	if e, ok := errors.AsType[rpc.HTTPError](err); ok {
+		e.Body = bytes.Clone(e.Body[:min(len(e.Body), maxBytes)])
+		err = e
+	} else if e, ok := errors.AsType[rpc.Error](err); ok {
+		text := e.Error()
+		err = rejection{&endpoint.RPCError{Code: e.ErrorCode(), Message: strings.Clone(text[:min(len(text), maxBytes)])}}
+	}
+	return n.at.Hide(err)
+}
+
+// rejection is a JSON-RPC error without its data. It implements rpc.Error.
 type rejection struct{ *endpoint.RPCError }
 
 func (r rejection) Error() string  { return r.Message }
@@ -55,18 +71,21 @@ func decodeRejection(err error) error {
 func (n caller) BatchCallContext(ctx context.Context, batch []rpc.BatchElem) error {
 	sent := slices.Clone(batch)
 	for i := range sent {
-		sent[i].Result = &nonEmpty{sent[i].Result}
+		sent[i].Result = &nonEmpty{ctx, sent[i].Result}
 	}
-	err := n.at.Hide(n.Client.BatchCallContext(ctx, sent))
+	err := n.shorten(n.Client.BatchCallContext(ctx, sent))
 	for i := range batch {
-		batch[i].Error = n.at.Hide(sent[i].Error)
+		batch[i].Error = n.shorten(sent[i].Error)
 	}
 	return err
 }
 
 // nonEmpty decodes a result and rejects the empty string, which go-ethereum would read as a balance,
-// a nonce or a height of zero.
-type nonEmpty struct{ into any }
+// a nonce or a height of zero. It deducts the result from its task's allowance.
+type nonEmpty struct {
+	task context.Context
+	into any
+}
 
 func (r *nonEmpty) UnmarshalJSON(b []byte) error {
 	switch {
@@ -75,7 +94,17 @@ func (r *nonEmpty) UnmarshalJSON(b []byte) error {
 	case string(b) == `""`:
 		return errors.New("the result is an empty string")
 	}
-	return bounded.JSON(b, r.into)
+	compact, ok := r.into.(interface{ size() int })
+	if !ok {
+		if err := hold(r.task, len(b)); err != nil {
+			return err
+		}
+		return bounded.JSON(b, r.into)
+	}
+	if err := hold(r.task, 0); err != nil {
+		return err
+	}
+	return cmp.Or(bounded.JSON(b, r.into), hold(r.task, compact.size()))
 }
 
 // lot tracks how many calls of one kind the chain node accepts in one request.
@@ -90,10 +119,14 @@ type lot struct {
 // size is the number of calls that the next request may contain.
 func (l *lot) size() int64 { return max(l.most-l.less.Load(), 1) }
 
+// halve limits the next requests to half of a size that has failed.
+func (l *lot) halve(size int64) { l.less.Store(l.most - size/2) }
+
 // ask sends the calls in as few requests as the chain node accepts. The node may limit the number of calls,
 // the size of the response or the execution time, and anyone can fill blocks to their limit. The rejection of
 // a single call is stored in its Error.
 func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) error {
+	ctx = n.allow(ctx, l, len(questions))
 	for len(questions) > 0 {
 		size := min(int64(len(questions)), l.size())
 		part := questions[:size]
@@ -112,10 +145,10 @@ func (n caller) ask(ctx context.Context, l *lot, questions []rpc.BatchElem) erro
 				l.less.Store(less - 1)
 			}
 			continue
-		case size == 1 || ctx.Err() != nil || errors.Is(transport(err), chains.ErrCredentials):
+		case size == 1 || ctx.Err() != nil || errors.Is(err, errHeld) || errors.Is(transport(err), chains.ErrCredentials):
 			return transport(err)
 		}
-		l.less.Store(l.most - size/2)
+		l.halve(size)
 		var broken net.Error
 		if errors.As(err, &broken) || throttled {
 			return transport(err) // The request has already taken its time. The next step asks for less.

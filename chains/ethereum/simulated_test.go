@@ -62,10 +62,10 @@ func newWorld(t *testing.T, rules ...func(*params.ChainConfig)) *world {
 	w.sim = simulated.NewBackend(
 		types.GenesisAlloc{common.HexToAddress(w.address(t, w.faucet)): {Balance: all}},
 		func(n *node.Config, e *ethconfig.Config) {
-			n.HTTPHost, n.HTTPPort, n.HTTPModules = host, port, []string{"eth", "txpool"}
-			// The rules of the main network, not of a fork to come.
+			n.HTTPHost, n.HTTPPort, n.HTTPModules = host, port, []string{"eth", "txpool", "debug"}
+			// The rules before Glamsterdam, unless the test asks for others.
 			config := *e.Genesis.Config
-			config.BogotaTime = nil
+			config.AmsterdamTime, config.BogotaTime = nil, nil
 			for _, change := range rules {
 				change(&config)
 				w.dear = 5

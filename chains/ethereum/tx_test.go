@@ -18,10 +18,10 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/testnet/rpcproxy"
 )
 
 const testToken = "0xdAC17F958D2ee523a2206206994597C13D831ec7"
@@ -231,12 +231,17 @@ func TestTransport(t *testing.T) {
 
 // A block whose header does not hash to its hash is not shown.
 func (w *world) testBlocks(t *testing.T) {
-	c := w.chain(t)
+	c, p := w.behind(t)
+	read := func(block json.RawMessage, height uint64) error {
+		p.Always("eth_getBlockByNumber", rpcproxy.Result(block))
+		_, err := c.blocks(t.Context(), []uint64{height})
+		return err
+	}
 	var raw json.RawMessage
 	if err := w.rpc.CallContext(t.Context(), &raw, "eth_getBlockByNumber", "0x1", true); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := c.scan(raw, 1, follow.Want{}); err != nil {
+	if err := read(raw, 1); err != nil {
 		t.Fatal(err)
 	}
 	var fields map[string]json.RawMessage
@@ -248,12 +253,12 @@ func (w *world) testBlocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, b := range map[string]json.RawMessage{"changed": lie, "gone": json.RawMessage("null"), "garbage": json.RawMessage("[]")} {
-		if _, _, err := c.scan(b, 1, follow.Want{}); !errors.Is(err, chains.ErrEndpoint) {
+	for what, b := range map[string]json.RawMessage{"changed": lie, "empty": json.RawMessage("{}"), "garbage": json.RawMessage("[]")} {
+		if err := read(b, 1); !errors.Is(err, chains.ErrEndpoint) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	if _, _, err := c.scan(raw, 2, follow.Want{}); !errors.Is(err, chains.ErrEndpoint) {
+	if err := read(raw, 2); !errors.Is(err, chains.ErrEndpoint) {
 		t.Errorf("another number: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/erc20"
 )
 
@@ -30,6 +31,7 @@ const (
 // UnlistedBalance asks any contract for a holder's balance in the latest block, and for its symbol and decimals.
 // A contract that rejects a call or gives a malformed or long answer causes no error: that part of the result is empty.
 func (c *Chain) UnlistedBalance(ctx context.Context, token, holder string) (out chains.TokenBalance, err error) {
+	defer endpoint.Contain(&err)
 	word, err := erc20.AddressWord(holder)
 	if err != nil {
 		return out, err

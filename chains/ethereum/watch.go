@@ -67,7 +67,7 @@ type Chain struct {
 	word    atomic.Pointer[word]
 	rich    atomic.Pointer[rich]
 	small   atomic.Pointer[map[string]chains.Seen] // by address, as each was met last
-	last    atomic.Pointer[executed]
+	last    atomic.Pointer[block]
 	vaults  atomic.Pointer[[]string] // of the latest view
 
 	freshness follow.Freshness
@@ -98,7 +98,7 @@ func New(cfg Config) (*Chain, error) {
 		return nil, fmt.Errorf("ethereum: chain %.40q is not of namespace %s", cfg.Chain.CAIP2, address.NamespaceEthereum)
 	}
 	c := &Chain{
-		name: cfg.Chain.Name, param: cfg.Chain, chainID: id, rpc: caller{client, at}, tokens: map[string]string{},
+		name: cfg.Chain.Name, param: cfg.Chain, chainID: id, rpc: caller{client, at, maxHeld}, tokens: map[string]string{},
 		signer: types.LatestSignerForChainID(new(big.Int).SetUint64(id)),
 		whole:  lot{most: chunkBlocks, all: true}, events: lot{most: chunkBlocks}, state: lot{most: custodyBatch}, pair: lot{most: 2},
 		receipts: lot{most: custodyBatch, all: true},
@@ -160,6 +160,7 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 }
 
 func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
+	defer endpoint.Contain(&err)
 	s, err := follow.Load(c.progress.Resume(cur), c.param.CAIP2, c.param.Start)
 	if err != nil {
 		return o, nil, err
@@ -217,6 +218,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	}
 	if behind == 0 {
 		if err := c.observeBalances(ctx, s, v, &o, s.Asked); err != nil {
+			return o, nil, err
+		}
+		if err := c.checkNonces(ctx, s, v, &o); err != nil {
 			return o, nil, err
 		}
 	}
@@ -345,9 +349,9 @@ func (c *Chain) conclude(ctx context.Context, s *follow.State, seen *chains.Seen
 // outcome judges a receipt by what the transaction was to do. Status 1 without
 // the log is no payment and no proof of none (spec: outflows §4.6). A token may keep a
 // part for itself, as USDT can: then the amount left us, and the recipient has the rest.
-func (c *Chain) outcome(r *types.Receipt, tx *ledger.EthereumTx) (_ ledger.Outcome, kept fixed.Int, _ error) {
+func (c *Chain) outcome(r *receipt, tx *ledger.EthereumTx) (_ ledger.Outcome, kept fixed.Int, _ error) {
 	switch {
-	case r.Status != types.ReceiptStatusSuccessful:
+	case uint64(r.Status) != types.ReceiptStatusSuccessful:
 		return ledger.OutcomeReverted, kept, nil
 	case len(tx.Data) == 0 && tx.Value.IsZero() && tx.To == tx.From:
 		return ledger.OutcomeSelf, kept, nil
@@ -360,8 +364,8 @@ func (c *Chain) outcome(r *types.Receipt, tx *ledger.EthereumTx) (_ ledger.Outco
 	}
 	var sum fixed.Calc
 	var left, arrived fixed.Int
-	for _, l := range r.Logs {
-		t, ok := parseTransfer(l)
+	for _, l := range r.transfers {
+		t, ok := parseTransfer(&l)
 		if !ok || t.token != tx.To || t.from != tx.From || !t.fits {
 			continue
 		}
@@ -381,11 +385,11 @@ func (c *Chain) outcome(r *types.Receipt, tx *ledger.EthereumTx) (_ ledger.Outco
 	return ledger.OutcomePaid, kept, nil
 }
 
-func cost(r *types.Receipt) (fixed.Int, error) {
+func cost(r *receipt) (fixed.Int, error) {
 	if r.EffectiveGasPrice == nil {
 		return fixed.Int{}, fmt.Errorf("%w: receipt without a gas price", chains.ErrEndpoint)
 	}
-	wei := new(big.Int).Mul(new(big.Int).SetUint64(r.GasUsed), r.EffectiveGasPrice)
+	wei := new(big.Int).Mul(new(big.Int).SetUint64(r.gasUsed), r.EffectiveGasPrice.ToInt())
 	return fixed.FromBytes(wei.Bytes())
 }
 
@@ -421,12 +425,16 @@ func (c *Chain) floats(ctx context.Context, v chains.View, tip ledger.HeightRepo
 }
 
 // Reach asks the node which chain it is of.
-func (c *Chain) Reach(ctx context.Context) error { return c.checkChain(ctx) }
+func (c *Chain) Reach(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
+	return c.checkChain(ctx)
+}
 
 // Confirms reports whether this node shows what a picture by another one rests on: its newest
 // block, and the balances in it. All else follows from the block. ErrBehind: it says that it is
 // still syncing.
-func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (bool, error) {
+func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (_ bool, failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.checkChain(ctx); err != nil {
 		return false, err
 	}
@@ -457,7 +465,8 @@ func (c *Chain) confirmsHead(ctx context.Context, o chains.Observations) (bool, 
 }
 
 // CheckSynced fails with chains.ErrBehind if the chain node says that it is still syncing.
-func (c *Chain) CheckSynced(ctx context.Context) error {
+func (c *Chain) CheckSynced(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
 	syncing := any(false)
 	if err := c.rpc.CallContext(ctx, &syncing, "eth_syncing"); err != nil && !asRPC(err) {
 		return transport(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/big"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -31,7 +32,7 @@ func encodedBlocks(v any, first uint64) ([]block, error) {
 	return out, nil
 }
 
-// message holds the fields of a protocol buffer. Blocks have no repeated fields.
+// message holds the fields of a protocol buffer. Of a repeated field, which only a future block has, it keeps the last.
 type message map[protowire.Number]field
 
 type field struct {
@@ -56,7 +57,7 @@ func parseMessage(b []byte) (message, bool) {
 		default:
 			size = protowire.ConsumeFieldValue(number, kind, b)
 		}
-		if _, twice := m[number]; size < 0 || twice {
+		if size < 0 {
 			return nil, false
 		}
 		m[number], b = f, b[size:]
@@ -92,10 +93,12 @@ func encodedBlock(raw []byte) (b block, ok bool) {
 		inner, _ := parseMessage(memo.b)
 		b.number = numberOf(inner[1].b)
 	}
+	known := false
 	for _, kind := range []protowire.Number{txBurn, txMint, txSend} {
 		if _, is := tx[kind]; !is {
 			continue
 		}
+		known = true
 		t := tx.in(kind)
 		b.from, b.to = identifier(t.in(moveFrom)[1].b), identifier(t.in(moveTo)[1].b)
 		b.amount = fixed.New(t.in(moveAmount)[1].n)
@@ -107,7 +110,24 @@ func encodedBlock(raw []byte) (b block, ok bool) {
 			b.to, b.amount = "", fixed.Int{}
 		}
 	}
+	if !known {
+		delete(tx, txICRC1Memo) // The sender chooses it.
+		for _, f := range tx {
+			b.undecoded = appendIdentifiers(b.undecoded, f.b)
+		}
+		slices.Sort(b.undecoded)
+	}
 	return b, true
+}
+
+// appendIdentifiers appends the account identifiers that occur anywhere in some bytes. It recognizes them by their checksum.
+func appendIdentifiers(ids []string, b []byte) []string {
+	for ; len(b) >= 32; b = b[1:] {
+		if binary.BigEndian.Uint32(b) == crc32.ChecksumIEEE(b[4:32]) {
+			ids = append(ids, identifier(b[:32]))
+		}
+	}
+	return ids
 }
 
 // identifier returns an account identifier in hex. It adds the checksum, which old blocks omit.
@@ -130,7 +150,8 @@ func numberOf(memo []byte) uint64 {
 // move coins use the same field names.
 //
 // The type of each field must be checked as well as its value. A list has the same hash as a certain byte
-// string, so an endpoint could substitute one for the other and hide a payment.
+// string, so an endpoint could substitute one for the other and hide a payment. A block whose parties have another type
+// is therefore an error. If only other fields have, or if it has no parties, it is undecoded.
 func valueBlock(v any, height uint64) (b block, err error) {
 	plain, err := wire.Block(v)
 	m, good := plain.(map[string]any)
@@ -141,6 +162,9 @@ func valueBlock(v any, height uint64) (b block, err error) {
 	tx := part[map[string]any](m, "tx", &good)
 	b = block{height: height, hash: hex.EncodeToString(hash[:]), parent: hex.EncodeToString(part[[]byte](m, "phash", &good)), time: timeOf(m, &good)}
 	b.from, b.to = holder(tx, "from", &good), holder(tx, "to", &good)
+	if !good {
+		return b, fmt.Errorf("%w: %w: block %d has an unexpected format", chains.ErrEndpoint, chains.ErrUndecodable, height)
+	}
 	b.number, b.created = numberOf(part[[]byte](tx, "memo", &good)), timeOf(tx, &good)
 	amount, fee := part[*big.Int](tx, "amt", &good), part[*big.Int](tx, "fee", &good)
 	if of := part[*big.Int](m, "fee", &good); of != nil {
@@ -152,10 +176,29 @@ func valueBlock(v any, height uint64) (b block, err error) {
 	if fee != nil && err == nil {
 		b.fee, err = fixed.FromBytes(fee.Bytes())
 	}
-	if err != nil || !good {
-		return b, fmt.Errorf("%w: block %d has an unexpected format", chains.ErrEndpoint, height)
+	if err != nil || !good || b.from == "" && b.to == "" {
+		b.move, b.undecoded = move{}, appendAccounts(nil, m)
+		slices.Sort(b.undecoded)
 	}
 	return b, nil
+}
+
+// appendAccounts appends the identifiers of all accounts in a value, at any depth.
+func appendAccounts(ids []string, v any) []string {
+	switch x := v.(type) {
+	case map[string]any:
+		for _, inner := range x {
+			ids = appendAccounts(ids, inner)
+		}
+	case []any:
+		if id, ok := accountID(x); ok {
+			return append(ids, id)
+		}
+		for _, inner := range x {
+			ids = appendAccounts(ids, inner)
+		}
+	}
+	return ids
 }
 
 // part returns a field of a map. It sets good to false if the field has another type than T.
@@ -181,6 +224,13 @@ func holder(tx map[string]any, name string, good *bool) string {
 	if parts == nil {
 		return ""
 	}
+	id, ok := accountID(parts)
+	*good = *good && ok
+	return id
+}
+
+// accountID returns the identifier of an account, which is a list of its owner and an optional subaccount.
+func accountID(parts []any) (id string, ok bool) {
 	var owner []byte
 	var subaccount [32]byte
 	for i, p := range parts {
@@ -191,9 +241,11 @@ func holder(tx map[string]any, name string, good *bool) string {
 		case is && i == 1 && len(b) == len(subaccount):
 			copy(subaccount[:], b)
 		default:
-			*good = false
+			return "", false
 		}
 	}
-	*good = *good && owner != nil
-	return address.ICPAccountOf(owner, subaccount).ID
+	if len(parts) == 0 {
+		return "", false
+	}
+	return address.ICPAccountOf(owner, subaccount).ID, true
 }

@@ -1,16 +1,18 @@
 package icp
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 )
 
 // An endpoint can serve arbitrary bytes as a block.
 func FuzzBlocks(f *testing.F) {
-	f.Add([]byte("\x0a\x22\x0a\x20"))
-	f.Add(wire.Encode(wire.Value(map[string]any{"phash": []byte{1}, "ts": uint64(1), "tx": map[string]any{"op": "xfer", "amt": uint64(1), "from": []any{[]byte{1}}, "to": []any{[]byte{1}, []byte{2}}}})))
+	account := "\x0a\x22\x0a\x20" + strings.Repeat("a", 32)
+	fuzztest.Add(f, 3000, []byte(account+"\x1a\x26\x1a\x24"+account), []byte(account+"\x1a\x26\x4a\x24"+account), wire.Encode(wire.Value(map[string]any{"phash": []byte{1}, "ts": uint64(1), "tx": map[string]any{"op": "xfer", "amt": uint64(1), "from": []any{[]byte{1}}, "to": []any{[]byte{1}, []byte{2}}}})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		alloctest.Within(t, 128*len(b), func() { encodedBlock(b) })
 		if k, ok := encodedBlock(b); ok && k.hash == "" {

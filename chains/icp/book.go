@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/big"
+	"slices"
 	"sort"
 
 	"github.com/coffer-network/coffer/chains"
@@ -36,6 +37,17 @@ type block struct {
 	hash, parent string
 	time         uint64 // ns
 	move
+
+	// undecoded lists the accounts that a block names if its effect is unknown. It then has no move.
+	undecoded []string
+}
+
+// checkDecoded fails if the block's effect on one of our accounts is unknown.
+func (b block) checkDecoded(ours func(account string) bool) error {
+	if i := slices.IndexFunc(b.undecoded, ours); i >= 0 {
+		return fmt.Errorf("%w: block %d names the account %s", chains.ErrUndecodable, b.height, b.undecoded[i])
+	}
+	return nil
 }
 
 // move is the effect of a block on accounts, which it names by identifier. A mint has no from, a burn has no

@@ -9,13 +9,15 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 // Broadcast implements chains.Chain. Resending an envelope repeats the same request, which executes once and
 // is answered every time. The adapter does not poll a request's status, because only the sender may read it,
 // so each poll would need a signature.
-func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
+func (c *Chain) Broadcast(ctx context.Context, raw []byte) (failure error) {
+	defer endpoint.Contain(&failure)
 	var e envelope
 	if err := ledger.Unmarshal(bytes.TrimPrefix(raw, cborTag), &e); err != nil {
 		return fmt.Errorf("broadcast on %s: %w: decode: %w", c.name, chains.ErrRefused, err)

@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -27,7 +29,8 @@ const maxBurst = 10_000
 
 // Custody implements chains.Chain. No ledger canister reports past balances, so it reads the certified
 // current balances and undoes the transfers after the requested block.
-func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
+func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (_ chains.Held, failure error) {
+	defer endpoint.Contain(&failure)
 	h, err := c.custody(ctx, v, cur, ask)
 	if errors.Is(err, chains.ErrBehind) {
 		err = fmt.Errorf("%w: %w", chains.ErrNoBalance, err)
@@ -141,7 +144,8 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	calls, asking := errgroup.WithContext(ctx) // After a failure, each further round would add its own timeout.
 	calls.SetLimit(callsAtOnce)
 	for id, a := range accounts {
-		calls.Go(func() error {
+		calls.Go(func() (err error) {
+			defer endpoint.Contain(&err)
 			has, err := b.balance(asking, a, b.c.ask)
 			mu.Lock()
 			defer mu.Unlock()
@@ -158,7 +162,11 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	}
 	var sum fixed.Calc
 	ours := func(id string) bool { _, ok := out[id]; return ok }
+	var unknown error
 	err = b.back(ctx, after, func(k block) (enough bool) {
+		if k.height >= before.length || later(k) {
+			unknown = cmp.Or(unknown, k.checkDecoded(ours))
+		}
 		during, comes := k.height >= before.length, ours(k.to) && !k.amount.IsZero()
 		moved = moved || during && (comes || ours(k.from))
 		if during || !later(k) {
@@ -172,7 +180,7 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 		}
 		return false
 	})
-	switch {
+	switch err = cmp.Or(err, unknown); {
 	case err != nil:
 		return nil, false, err
 	case sum.Err() != nil:

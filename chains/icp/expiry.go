@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -81,7 +82,11 @@ func (c *Chain) takeSearch(canister []byte, next *search) *search {
 // run continues the walk, and records the payments that it has found in the follower's state.
 func (s *search) run(ctx context.Context, src *source) error {
 	blocks := 0
+	var unknown error
 	err := src.back(ctx, s.rest, func(b block) bool {
+		if unknown = b.checkDecoded(func(id string) bool { return src.pays[id] }); unknown != nil {
+			return true
+		}
 		if _, due := s.due[paidBy(b.from, b.number)]; due && !src.imitates(paidBy(b.from, b.number), b.identity()) {
 			s.paid = append(s.paid, b)
 		}
@@ -93,7 +98,7 @@ func (s *search) run(ctx context.Context, src *source) error {
 		blocks++
 		return blocks%atOnce == 0 && src.exhausted()
 	})
-	if err != nil {
+	if err = cmp.Or(err, unknown); err != nil {
 		return err
 	}
 	for _, b := range s.paid {

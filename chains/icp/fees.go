@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -90,7 +91,8 @@ func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
 }
 
 // Estimate returns the current fee of a payment in base units of its asset, or 0 if the recipient cannot be paid.
-func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
+func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (_ uint64, failure error) {
+	defer endpoint.Contain(&failure)
 	var o chains.Observations
 	err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}}, nil, &o)
 	if err == nil && len(o.Gas) == 0 {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -29,6 +30,7 @@ type recent struct {
 // If the resources name the sequence of exactly one asset, the question concerns that asset alone. Only its
 // canister is then searched, also for numbers of the shared sequence, and it must answer.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
+	defer endpoint.Contain(&err)
 	keys := make([]string, len(resources))
 	sequences := map[uint64]bool{}
 	for i, name := range resources {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/internal/iccert"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -179,7 +180,8 @@ func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 
 // Reach verifies that the endpoint reports the configured root key. A gateway may omit the key, and must then
 // serve a certificate that the configured key verifies.
-func (c *Chain) Reach(ctx context.Context) error {
+func (c *Chain) Reach(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
 	r, err := c.post(ctx, "/api/v2/status", nil)
 	if err != nil {
 		return err
@@ -201,7 +203,8 @@ func (c *Chain) Reach(ctx context.Context) error {
 
 // Confirms reports whether this endpoint has the newest block that another endpoint observed. All other
 // observations follow from that block or from certificates.
-func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
+func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (_ bool, failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.Reach(ctx); err != nil {
 		return false, err
 	}

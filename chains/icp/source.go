@@ -82,6 +82,9 @@ func (s *source) found(ctx context.Context, b block, w follow.Want) (f follow.Fo
 		_, ok := s.view.Watched.From(id)
 		return ok
 	}
+	if err := b.checkDecoded(func(id string) bool { return s.pays[id] || watched(id) }); err != nil {
+		return f, err
+	}
 	asset := s.c.assets[string(s.id)]
 	comes := asset != "" && b.to != "" && !b.amount.IsZero() && watched(b.to)
 	goes := b.from != "" && (s.pays[b.from] || watched(b.from))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -56,7 +57,8 @@ func (b *book) query(ctx context.Context, canister []byte, method string, args .
 }
 
 // guard runs work for which the other assets wait. It pauses an isolated token whose work fails slowly.
-func (b *book) guard(work func() error) error {
+func (b *book) guard(work func() error) (err error) {
+	defer endpoint.Contain(&err)
 	if !b.isolated {
 		return work()
 	}
@@ -67,7 +69,7 @@ func (b *book) guard(work func() error) error {
 	if paused {
 		return errPaused
 	}
-	err := work()
+	err = work()
 	if err == nil || errors.Is(err, errEarly) || errors.Is(err, chains.ErrNoBalance) { // Healthy tokens cause these too.
 		return err
 	}
@@ -133,18 +135,18 @@ func (s *source) stuckRescans() []chains.StuckRescan {
 
 // addIsolated runs one step on an isolated token and adds the result to o. A token that is only behind counts
 // as unreadable, because Behind would stop the payouts of all assets.
-func (c *Chain) addIsolated(ctx context.Context, s *source, o *chains.Observations) (failed bool) {
+func (c *Chain) addIsolated(ctx context.Context, s *source, o *chains.Observations) error {
 	more, err := c.followIsolated(ctx, s)
 	o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	switch {
 	case errors.Is(err, errEarly), err == nil && more.Behind > 0:
 		o.Unreadable = append(o.Unreadable, c.assets[string(s.id)])
 	case err != nil:
-		return true
+		return err
 	case more.Again > 0:
 		o.Again, o.Scanned = o.Again+more.Again, nil // A token's rescan has no height on the ICP ledger.
 	}
-	return false
+	return nil
 }
 
 // concernsOnlyToken reports whether a call continues after an error about a canister. If the endpoint
@@ -154,16 +156,21 @@ func (b *book) concernsOnlyToken(ctx context.Context, err error) bool {
 }
 
 // reportUnreadable adds the canisters that a step could not read to its observations.
-func (c *Chain) reportUnreadable(o *chains.Observations, canisters []string) {
-	for _, id := range canisters {
+func (c *Chain) reportUnreadable(o *chains.Observations, canisters map[string]error) {
+	for _, id := range slices.Sorted(maps.Keys(canisters)) {
+		cause := errStopped
+		if errors.Is(canisters[id], chains.ErrUndecodable) {
+			cause = chains.ErrUndecodable
+		}
 		o.Unreadable = append(o.Unreadable, c.assets[id])
-		o.Ignored = append(o.Ignored, chains.Ignored{TxID: address.Principal([]byte(id)), Reason: "deposits of this token cannot be detected: " + errStopped.Error()})
+		o.Ignored = append(o.Ignored, chains.Ignored{TxID: address.Principal([]byte(id)), Reason: "deposits of this token cannot be detected: " + cause.Error()})
 	}
 }
 
 // VerifyTokens returns a *chains.AssetError unless each token's canister serves certified blocks and
 // states its fee. It is not part of Reach, because a node must start while a token is unavailable.
-func (c *Chain) VerifyTokens(ctx context.Context) error {
+func (c *Chain) VerifyTokens(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
 	for _, id := range slices.Sorted(maps.Keys(c.assets)) {
 		b := c.book([]byte(id))
 		if b.native {

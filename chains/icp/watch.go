@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -51,6 +52,7 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 }
 
 func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
+	defer endpoint.Contain(&err)
 	at, err := c.position(c.progress.Resume(cur))
 	if err != nil {
 		return o, nil, err
@@ -83,10 +85,10 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if errs[0] = steps[0].askTip(ctx); errs[0] == nil {
 		c.firstTip.CompareAndSwap(0, steps[0].tip.time)
 	}
-	var unreadable []string // canisters
+	unreadable := map[string]error{} // by canister
 	for i, err := range errs {
 		if id := steps[i].id; i > 0 && errors.Is(err, errStopped) || steps[i].concernsOnlyToken(ctx, err) {
-			steps[i], unreadable = nil, append(unreadable, string(id))
+			steps[i], unreadable[string(id)] = nil, err
 		} else if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(id), err)
 		}
@@ -97,8 +99,8 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		}
 		s.icp, s.exhausted = steps[0], exhausted
 		if s.isolated {
-			if failed := c.addIsolated(ctx, s, &o); failed {
-				unreadable = append(unreadable, string(s.id))
+			if err := c.addIsolated(ctx, s, &o); err != nil {
+				unreadable[string(s.id)] = err
 			}
 			continue
 		}
@@ -108,7 +110,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			continue
 		}
 		if s.concernsOnlyToken(ctx, err) {
-			unreadable = append(unreadable, string(s.id))
+			unreadable[string(s.id)] = err
 			continue
 		}
 		if err != nil {
@@ -122,7 +124,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			o.Scanned = nil // A token's rescan has no height on the ICP ledger.
 		}
 		if s.concernsOnlyToken(ctx, more.Stuck) { // It stops the payouts of this token alone.
-			unreadable, more.Again, more.Stuck = append(unreadable, string(s.id)), 0, nil
+			unreadable[string(s.id)], more.Again, more.Stuck = more.Stuck, 0, nil
 		}
 		o.Stuck = errors.Join(o.Stuck, more.Stuck)
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
@@ -136,7 +138,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		c.currentFor.Store(&v.Vaults)
 	}
 	c.forget(v)
-	if err = c.fees(ctx, v, unreadable, &o); err != nil {
+	if err = c.fees(ctx, v, slices.Collect(maps.Keys(unreadable)), &o); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
 	if o.Behind == 0 {

@@ -11,12 +11,14 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 // Broadcast implements chains.Chain. It classifies a rejection by the state of the marker account, because
 // the node's message has no fixed wording, and the chain may have the transaction under another signature.
-func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
+func (c *Chain) Broadcast(ctx context.Context, raw []byte) (failure error) {
+	defer endpoint.Contain(&failure)
 	tx, err := solana.TransactionFromBytes(raw)
 	if err != nil || len(tx.Signatures) == 0 {
 		return fmt.Errorf("broadcast on %s: %w: decode: %w", c.name, chains.ErrRefused, err)
@@ -83,7 +85,8 @@ func (c *Chain) good(ctx context.Context, hash string) (bool, error) {
 }
 
 // Consumed implements chains.Chain. A payout number is consumed if and only if its marker account has data.
-func (c *Chain) Consumed(ctx context.Context, resources []string) ([]string, error) {
+func (c *Chain) Consumed(ctx context.Context, resources []string) (_ []string, failure error) {
+	defer endpoint.Contain(&failure)
 	gone, err := c.consumed(ctx, resources)
 	if err != nil {
 		return nil, fmt.Errorf("check payout numbers on %s: %w", c.name, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -26,7 +27,8 @@ var errCrowded = fmt.Errorf("%w: the account is in too many transactions", chain
 // Custody implements chains.Chain. No call returns a past balance, so it starts from the present
 // balances and undoes the transactions above the block (spec: outflows §8.5). It needs no history
 // below the block, and returns ErrNoBalance if the history above it is incomplete.
-func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
+func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (_ chains.Held, failure error) {
+	defer endpoint.Contain(&failure)
 	h, err := c.custody(ctx, v, cur, ask)
 	if errors.Is(err, errPruned) || refusedWith(err, codeCleanedUp) {
 		err = fmt.Errorf("%w: %w", chains.ErrNoBalance, err)

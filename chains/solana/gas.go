@@ -13,6 +13,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -126,7 +127,8 @@ type blockPrice struct {
 }
 
 // Estimate returns the current cost of a payout in lamports, excluding its amount, or 0 if it would fail.
-func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
+func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (_ uint64, failure error) {
+	defer endpoint.Contain(&failure)
 	head, p := c.last.Load(), c.prices.Load()
 	if head == nil || p == nil {
 		return 0, fmt.Errorf("estimate on %s: %w: no block has been read yet", c.name, chains.ErrBehind)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -219,7 +220,8 @@ func earliest(newest ledger.Attempt) uint64 {
 //
 // It fails if the node has pruned blocks that are unread and may contain an attempt. The fees paid in them
 // would be missing from the cost.
-func (r *reading) attempts(ctx context.Context, o *openNumber) error {
+func (r *reading) attempts(ctx context.Context, o *openNumber) (err error) {
+	defer endpoint.Contain(&err)
 	n, planned, paid, dead := &o.read, o.newest.Numbered, o.paid, o.dead
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
@@ -273,6 +275,9 @@ func (r *reading) attempt(ctx context.Context, n *number, planned *ledger.Number
 		return err
 	}
 	o, err := parse(t.message)
+	if t.message == nil && slices.Contains(t.signers, payer) && !r.retired(payer.String()) {
+		return fmt.Errorf("%w: %s has signed %s", chains.ErrUndecodable, payer, id)
+	}
 	ours := err == nil && o.payer == payer && ledger.NumberedAnchor(payer.String(), o.number) == n.Anchor
 	if r.retired(payer.String()) && slices.Contains(t.signers, payer) {
 		canonical := err == nil && r.c.encodes(o, t.message)

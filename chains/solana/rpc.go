@@ -45,6 +45,7 @@ const (
 	codeNoHistory   = -32011 // the node keeps no transaction history
 	codeNoStorage   = -32019 // its long-term storage is unreachable
 	codeNoBefore    = -32020 // it does not know the signature at which a page of history is to begin
+	codeNewVersion  = -32015 // the transaction's version is above the requested one
 	codeRateLimit   = -32429 // used by providers, beside the code 429
 	codeNoMethod    = -32601
 	codeInternal    = -32603
@@ -256,7 +257,7 @@ func (c *client) datedBlock(ctx context.Context, slot uint64) (_ spot, unixSecon
 		Height *uint64 `json:"blockHeight"`
 		Hash   string  `json:"blockhash"`
 	}
-	err := c.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
+	err := c.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": newestVersion}))
 	if err != nil {
 		return spot{}, 0, err
 	}
@@ -359,101 +360,4 @@ func (c *client) history(ctx context.Context, key solana.PublicKey, before strin
 		}
 	}
 	return out, nil
-}
-
-// transaction is a transaction in a block, with its balance changes.
-type transaction struct {
-	Slot uint64   `json:"slot"`
-	Body []string `json:"transaction"` // the encoded bytes, followed by "base64"
-	Meta *struct {
-		Err    json.RawMessage `json:"err"`
-		Before []uint64        `json:"preBalances"`
-		After  []uint64        `json:"postBalances"`
-		Had    []holding       `json:"preTokenBalances"`
-		Has    []holding       `json:"postTokenBalances"`
-		Loaded struct {
-			Writable []solana.PublicKey `json:"writable"`
-			Readonly []solana.PublicKey `json:"readonly"`
-		} `json:"loadedAddresses"`
-	} `json:"meta"`
-
-	id      string
-	message []byte
-	keys    []solana.PublicKey
-	signers []solana.PublicKey
-}
-
-type holding struct {
-	Index  int    `json:"accountIndex"`
-	Mint   string `json:"mint"`
-	Amount struct {
-		Amount uint64 `json:"amount,string"`
-	} `json:"uiTokenAmount"`
-}
-
-func (t *transaction) failed() bool { return len(t.Meta.Err) > 0 && string(t.Meta.Err) != "null" }
-
-// transaction fetches a transaction that an account's history lists.
-func (c *client) transaction(ctx context.Context, id string) (*transaction, error) {
-	var t *transaction
-	// The method has no minContextSlot, and a lagging replica answers null. Another one may have it.
-	for try := 0; try < 2 && t == nil; try++ {
-		err := c.call(ctx, &t, "getTransaction", id, options(0, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1}))
-		if err != nil {
-			return nil, err
-		}
-	}
-	if t == nil || t.Meta == nil || len(t.Body) != 2 {
-		return nil, fmt.Errorf("%w: it lists transaction %s but does not return it", chains.ErrBehind, id)
-	}
-	raw, err := base64.StdEncoding.DecodeString(t.Body[0])
-	if err != nil {
-		return nil, fmt.Errorf("%w: transaction %s: %w", chains.ErrEndpoint, id, err)
-	}
-	tx, err := solana.TransactionFromBytes(raw)
-	if err != nil || len(tx.Signatures) == 0 || tx.Signatures[0].String() != id {
-		return nil, fmt.Errorf("%w: it returned a different transaction for %s: %w", chains.ErrEndpoint, id, err)
-	}
-	t.id, t.keys = id, slices.Concat(tx.Message.AccountKeys, t.Meta.Loaded.Writable, t.Meta.Loaded.Readonly)
-	t.signers = t.keys[:min(len(tx.Signatures), len(t.keys))]
-	if t.message, err = tx.Message.MarshalBinary(); err != nil {
-		return nil, fmt.Errorf("%w: transaction %s: %w", chains.ErrEndpoint, id, err)
-	}
-	if len(t.Meta.Before) != len(t.keys) || len(t.Meta.After) != len(t.keys) {
-		return nil, fmt.Errorf("%w: the balances of transaction %s do not match its accounts", chains.ErrEndpoint, id)
-	}
-	if slices.Contains(t.keys, solana.TokenProgramID) && (t.Meta.Had == nil || t.Meta.Has == nil) {
-		return nil, fmt.Errorf("%w: transaction %s has no token balances", chains.ErrEndpoint, id)
-	}
-	return t, nil
-}
-
-// records reports whether the transaction's metadata has the balance of an account. Nodes record
-// token balances only if the transaction names a token program; any other leaves them unchanged.
-// A token account that the transaction creates or closes is recorded on one side only.
-func (t *transaction) records(key, mint solana.PublicKey) bool {
-	i := slices.Index(t.keys, key)
-	return i >= 0 && (mint.IsZero() || slices.ContainsFunc(slices.Concat(t.Meta.Had, t.Meta.Has), func(h holding) bool {
-		return h.Index == i && h.Mint == mint.String()
-	}))
-}
-
-// change returns an account's balance before and after the transaction, in lamports or units of a token.
-// Unless the transaction records the account, both are zero and only their difference is meaningful.
-func (t *transaction) change(key, mint solana.PublicKey) (before, after uint64) {
-	i := slices.Index(t.keys, key)
-	if i < 0 {
-		return 0, 0
-	}
-	if mint.IsZero() {
-		return t.Meta.Before[i], t.Meta.After[i]
-	}
-	amount := func(list []holding) uint64 {
-		j := slices.IndexFunc(list, func(h holding) bool { return h.Index == i && h.Mint == mint.String() })
-		if j < 0 {
-			return 0
-		}
-		return list[j].Amount.Amount
-	}
-	return amount(t.Meta.Had), amount(t.Meta.Has)
 }

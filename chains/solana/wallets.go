@@ -7,11 +7,13 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 )
 
 // Blockhash returns the newest confirmed blockhash, for a transaction that a user's wallet will sign.
 // A finalized one would leave the user less time to approve.
-func (c *Chain) Blockhash(ctx context.Context) (string, error) {
+func (c *Chain) Blockhash(ctx context.Context) (_ string, failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.checkNetwork(ctx); err != nil {
 		return "", err
 	}
@@ -29,7 +31,8 @@ func (c *Chain) Blockhash(ctx context.Context) (string, error) {
 
 // Balances returns the finalized balance of any address in base units, by the ID of each listed
 // asset. Tokens are counted only in the address's associated token accounts.
-func (c *Chain) Balances(ctx context.Context, address string) (map[string]uint64, error) {
+func (c *Chain) Balances(ctx context.Context, address string) (_ map[string]uint64, failure error) {
+	defer endpoint.Contain(&failure)
 	owner, err := parseKey(address)
 	if err != nil {
 		return nil, err

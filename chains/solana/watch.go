@@ -11,6 +11,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -73,6 +74,7 @@ func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 }
 
 func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
+	defer endpoint.Contain(&err)
 	s, err := c.load(cur)
 	if err != nil {
 		return o, nil, err
@@ -236,7 +238,8 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 
 // Reach verifies the node's network and the listed tokens. Watch verifies only the network, so
 // that one unusable token does not stop the other assets.
-func (c *Chain) Reach(ctx context.Context) error {
+func (c *Chain) Reach(ctx context.Context) (failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.checkNetwork(ctx); err != nil {
 		return err
 	}
@@ -265,7 +268,8 @@ func (c *Chain) checkNetwork(ctx context.Context) error {
 
 // Confirms reports whether this node agrees with the basis of another node's observations: the newest block,
 // the deposits, and the consumed payout numbers.
-func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (bool, error) {
+func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observations) (_ bool, failure error) {
+	defer endpoint.Contain(&failure)
 	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
 	}

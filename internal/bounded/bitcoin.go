@@ -36,9 +36,23 @@ func IsPSBT(b []byte) bool {
 	for global := true; !s.failed && len(s.rest) > 0; {
 		if key := s.take(s.count()); len(key) == 0 {
 			global = false
-		} else if value := s.take(s.count()); key[0] == 0 && !IsBitcoinTx(value, !global) {
+		} else if value := s.take(s.count()); key[0] == 0 && !IsBitcoinTx(value, !global) || !global && !completeDerivation(key, value) {
 			return false
 		}
+	}
+	return !s.failed
+}
+
+// completeDerivation is false for a BIP 32 derivation that lacks its leaf hashes or its fingerprint, on which btcd panics.
+func completeDerivation(key, value []byte) bool {
+	s := bitcoinScanner{rest: value}
+	switch {
+	case len(key) == 1: // A derivation's key contains a public key.
+	case key[0] == 0x07 || key[0] == 0x16: // Taproot, of an output or an input
+		s.repeat(s.count(), func() { s.take(32) })
+		s.take(4)
+	case key[0] == 0x02 || key[0] == 0x06: // In an input, type 2 is a signature, which is longer.
+		s.take(4)
 	}
 	return !s.failed
 }

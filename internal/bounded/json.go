@@ -22,12 +22,12 @@ const (
 	anyBytes = 32  // a value that is decoded without a type
 )
 
-// JSON is json.Unmarshal after CheckJSON.
+// JSON is json.Unmarshal after CheckJSON. It contains the panics of types that decode themselves.
 func JSON(b []byte, v any) error {
 	if err := CheckJSON(b, v); err != nil {
 		return err
 	}
-	return json.Unmarshal(b, v)
+	return Decode(json.Unmarshal, b, v)
 }
 
 // CheckJSON returns ErrExpands if the slices, maps and structs that b describes in v exceed the budget for

@@ -34,3 +34,15 @@ func Recovered(p any) error {
 	}
 	return fmt.Errorf("%w: %.200v (at %s)", ErrPanic, p, strings.Join(calls, " < "))
 }
+
+// Run calls f, and returns its panic as an error.
+func Run(f func() error) (err error) {
+	defer Contain(&err)
+	return f()
+}
+
+// Decode calls a function such as json.Unmarshal, and returns its panic as an error.
+func Decode(unmarshal func([]byte, any) error, b []byte, v any) (err error) {
+	defer Contain(&err)
+	return unmarshal(b, v)
+}

@@ -207,9 +207,7 @@ func rulesOf(stack *node.Node) (*params.ChainConfig, error) {
 func ethConfig(cfg config) *ethconfig.Config {
 	genesis := core.DeveloperGenesisBlock(ethGasLimit, nil)
 	genesis.Config.ChainID = new(big.Int).SetUint64(cfg.chainID)
-	// The developer genesis leaves out Amsterdam, under which new accounts and new holders of a token cost much more
-	// gas, and turns on the fork after it.
-	genesis.Config.AmsterdamTime, genesis.Config.BogotaTime = new(uint64), nil
+	genesis.Config.BogotaTime = nil // The main network has no date for the fork after Glamsterdam.
 	for _, a := range cfg.fund {
 		wei := new(big.Int).Mul(big.NewInt(ethGenesisEther), big.NewInt(1e18))
 		genesis.Alloc[a] = types.Account{Balance: wei}

@@ -54,6 +54,12 @@ func encodeNative(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		}
 		tx = part(3, account(1, e.From), account(2, e.To), amount, part(4, number(1, e.Fee.Uint64())), by)
 	}
+	switch e.Form {
+	case NewFields:
+		tx = slices.Concat(tx, part(20, number(1, 1)), part(20, number(1, 2)))
+	case NewOperation:
+		tx = part(21, part(1, tx))
+	}
 	tx = append(tx, part(4, number(1, e.Number))...)
 	if e.Created != 0 {
 		tx = append(tx, part(6, number(1, e.Created))...)
@@ -99,6 +105,14 @@ func encodeICRC3(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		tx["ts"] = e.Created
 	}
 	block := map[string]any{"ts": uint64(at.UnixNano()), "tx": tx}
+	switch e.Form {
+	case NewFields:
+		tx["tags"], block["sponsor"] = []any{"a", uint64(1)}, map[string]any{}
+	case NewOperation:
+		block["btype"], block["tx"] = "999batch", map[string]any{"operations": []any{tx}}
+	case LargeValues:
+		tx["amt"], tx["ts"], tx["memo"] = new(big.Int).Lsh(big.NewInt(1), 255), new(big.Int).Lsh(big.NewInt(1), 64), "text"
+	}
 	if e.UnnamedFee {
 		block["fee"] = e.Fee
 	}

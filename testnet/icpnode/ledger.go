@@ -53,6 +53,7 @@ type entry struct {
 	Spender    *address.ICPAccount `cbor:",omitempty"`
 	Allowance  *big.Int            `cbor:",omitempty"`
 	UnnamedFee bool                `cbor:",omitempty"`
+	Form       Form                `cbor:",omitempty"`
 }
 
 // book is one ledger.
@@ -61,6 +62,7 @@ type book struct {
 	on     *subnet
 	symbol string
 	encode func(e entry, parent []byte, at time.Time) (block any, hash [32]byte)
+	form   Form // of new blocks
 
 	decimals uint8
 	fee      *big.Int
@@ -103,6 +105,7 @@ func (b *book) balance(a address.ICPAccount) *big.Int {
 
 // add appends a validated entry as a block and updates the balances.
 func (b *book) add(e entry, at time.Time) (uint64, error) {
+	e.Form = max(e.Form, b.form)
 	if b.journal != nil {
 		if err := b.journal(b.id, kept{e, at.UnixNano()}); err != nil {
 			return 0, err

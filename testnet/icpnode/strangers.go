@@ -48,3 +48,25 @@ func (n *Node) AsStranger(ledger string, act StrangerAct, account string, units 
 	}
 	return err
 }
+
+// Form is a format that blocks could have after an upgrade of their ledger canister.
+type Form int
+
+// The forms of [Node.SetForm].
+const (
+	Plain        Form = iota
+	NewFields         // The transaction has further fields, and on the ICP ledger a repeated one.
+	NewOperation      // The transaction is nested in an operation of an unknown type.
+	LargeValues       // A token's block has an amount of 256 bits, a time of 65 bits and a text as its memo.
+)
+
+// SetForm sets the form of the blocks that a ledger adds from now on.
+func (n *Node) SetForm(ledger string, form Form) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	b, err := n.ledger(ledger)
+	if err == nil {
+		b.form = form
+	}
+	return err
+}

@@ -66,7 +66,7 @@ func newWorld(t *testing.T, cfg Config) *world {
 	w.sim = simulated.NewBackend(alloc, func(n *node.Config, e *ethconfig.Config) {
 		n.HTTPHost, n.HTTPPort, n.HTTPModules = "127.0.0.1", l.Addr().(*net.TCPAddr).Port, []string{"eth"}
 		rules := *e.Genesis.Config
-		rules.BogotaTime = nil
+		rules.AmsterdamTime, rules.BogotaTime = nil, nil
 		e.Genesis.Config = &rules
 	})
 	t.Cleanup(func() { w.check(w.sim.Close()) })

@@ -73,6 +73,14 @@ func (s *State) Shrink(v chains.View) error {
 	return nil
 }
 
+// MakeRoom is called before each group of blocks is read, so that the limit on events also holds during a step.
+func (w Want) MakeRoom() error {
+	if len(w.state.Inflows)+len(w.state.Spends) <= maxEvents {
+		return nil
+	}
+	return w.state.Shrink(w.view)
+}
+
 // forgetGifts keeps only the largest MaxDust of the old unspent outputs that the ledger neither follows nor can still
 // count. The others are then missing from Held.Strangers, on which nothing depends.
 func (s *State) forgetGifts(v chains.View) {

@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/coffer-network/coffer/chains"
@@ -32,9 +33,9 @@ const (
 	Window = 144
 	// maxWindow bounds the window where finality stalls (Ethereum: half a day).
 	maxWindow = 4096
-	// maxIgnored bounds what strangers can make us keep: ignored arrivals are
+	// MaxIgnored bounds what strangers can make us keep: ignored arrivals are
 	// shown, never acted upon.
-	maxIgnored = 256
+	MaxIgnored = 256
 )
 
 // State is the follower's memory. Encoded it is the cursor.
@@ -68,6 +69,11 @@ type State struct {
 	// position of its search for missing coins. Both are unset before protocol version 4.
 	First  uint64  `cbor:"18,keyasint,omitempty"`
 	Search *Search `cbor:"19,keyasint,omitempty"`
+
+	// After an Opaque block, the nonces of Unchecked addresses remain to be compared with the spends, beginning with the
+	// number NextUnchecked (Ethereum).
+	Unchecked     uint64 `cbor:"20,keyasint,omitempty"`
+	NextUnchecked uint64 `cbor:"21,keyasint,omitempty"`
 
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
@@ -147,6 +153,9 @@ type Found struct {
 
 	// Incomplete means that the chain node lacks data of an old block, so deposits may be missing.
 	Incomplete bool
+
+	// Opaque means that the sender of a transaction is unknown, so a spend may be missing.
+	Opaque bool
 
 	// Parties are for the Index: everything that the block pays or spends from, watched or not.
 	Parties []Party
@@ -528,6 +537,9 @@ func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, li
 
 // read fetches blocks and checks that they are as many as were asked for.
 func read(ctx context.Context, w Want, src Source, x *Index, from, to uint64) ([]Found, error) {
+	if err := w.MakeRoom(); err != nil {
+		return nil, err
+	}
 	found, err := src.Read(ctx, from, to, w)
 	if err != nil {
 		return nil, fmt.Errorf("read blocks %d to %d: %w", from, to, err)
@@ -548,6 +560,9 @@ func read(ctx context.Context, w Want, src Source, x *Index, from, to uint64) ([
 
 // add enters what a block holds; twice is once.
 func (s *State) add(f Found) {
+	if f.Opaque {
+		s.Unchecked = math.MaxUint64
+	}
 	for _, in := range f.Inflows {
 		s.Inflows[in.ID] = in
 	}
@@ -567,8 +582,8 @@ func (s *State) add(f Found) {
 			s.Ignored = append(s.Ignored, i)
 		}
 	}
-	if n := len(s.Ignored); n > maxIgnored {
-		s.Ignored = slices.Delete(s.Ignored, 0, n-maxIgnored)
+	if n := len(s.Ignored); n > MaxIgnored {
+		s.Ignored = slices.Delete(s.Ignored, 0, n-MaxIgnored)
 	}
 }
 

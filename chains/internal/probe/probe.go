@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // Run collects the findings about one endpoint. Its checks run one after the other, as the calls
@@ -40,7 +41,10 @@ func (r *Run) Check(name string, check func() chains.Finding) bool {
 	if r.stopped {
 		return false
 	}
-	f := check()
+	var f chains.Finding
+	if err := bounded.Run(func() error { f = check(); return nil }); err != nil {
+		f = Result(err, "")
+	}
 	f.Check = name
 	if len(r.findings) > 0 && errors.Is(f.Err, chains.ErrCredentials) {
 		// The first check passed with the same credentials, so it is this request that is forbidden.

@@ -297,7 +297,7 @@ func Describe(err error) string {
 	if asset := new(chains.AssetError); errors.As(err, &asset) {
 		return asset.Error()
 	}
-	for _, e := range []error{chains.ErrBlockFormat, ErrUnconfirmed, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
+	for _, e := range []error{chains.ErrUndecodable, chains.ErrBlockFormat, ErrUnconfirmed, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
 		if errors.Is(err, e) {
 			return e.Error()
 		}

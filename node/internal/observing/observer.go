@@ -257,7 +257,7 @@ const historyStuck = "older blocks or coins cannot be read from the chain node"
 
 // stuckStatus is a chain's status while its view is incomplete. It contains no text from the endpoint.
 func stuckStatus(stuck error) string {
-	for _, cause := range []error{chains.ErrStale, chains.ErrNoState, chains.ErrBlockFormat} {
+	for _, cause := range []error{chains.ErrUndecodable, chains.ErrStale, chains.ErrNoState, chains.ErrBlockFormat} {
 		if errors.Is(stuck, cause) {
 			return cause.Error()
 		}
