@@ -121,6 +121,8 @@ test('Xverse is told the network, signs and sends', async t => {
       v.parse(result, run(v.parse(request, message).params))
   const methods: Record<string, (message: object) => unknown> = {
     wallet_connect: endpoint(sats.connectRequestMessageSchema, sats.connectResultSchema, params => {
+      // The schema has had this limit since @sats-connect/core 0.17.0.
+      assert.ok(['Mainnet', 'Testnet', 'Signet', undefined].includes(params?.network))
       Object.assign(state, { trusted: true, network: params?.network ?? state.network })
       return account()
     }),
@@ -180,6 +182,11 @@ test('Xverse is told the network, signs and sends', async t => {
   const ended = nextChange(wallet)
   await wallet.disconnect!()
   assert.equal(await ended, undefined)
+
+  state.network = 'Mainnet'
+  const onRegtest = await installed(t, 'Xverse', { XverseProviders: { BitcoinProvider } }, regtest)
+  assert.equal((await onRegtest.connect()).signer, `${regtest}:bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080`)
+  assert.equal(state.network, 'Regtest')
 })
 
 test('Leather signs and sends, and is resumed without a question', async t => {

@@ -135,7 +135,7 @@ test('a connection is resumed, follows the account, and ends', async t => {
 test('ether and tokens are sent exactly, after a switch of network', async t => {
   const { provider, found } = await installed(t)
   const wallet = await found.connect()
-  assert.deepEqual(await wallet.balance!(eth), { total: 10n ** 18n, spendable: 10n ** 18n - 84_000n * 10n ** 9n })
+  assert.deepEqual(await wallet.balance!(eth), { total: 10n ** 18n, spendable: 10n ** 18n - 1_200_000n * 10n ** 9n })
   assert.deepEqual(await wallet.balance!(usdt), { total: 5_000_000n, spendable: 5_000_000n })
 
   provider.network = '0x89'

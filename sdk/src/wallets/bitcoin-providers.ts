@@ -172,8 +172,17 @@ export function xverse(provider: Xverse, { name, xverse: network }: Network): Dr
     call<T>(provider, method, params).catch(e => Promise.reject(e?.code === -32000 ? { ...e, code: 4001 } : e))
   const current = async (): Promise<string | undefined> => preferred(await ask('wallet_getAccount'))
   const isOn = async (): Promise<boolean> => (await ask<{ bitcoin: { name: string } }>('wallet_getNetwork')).bitcoin.name === network
+  const change = (): Promise<unknown> => ask('wallet_changeNetwork', { name: network })
   return {
-    connect: async () => preferred(await ask('wallet_connect', { addresses: ['payment', 'ordinals'], ...(network && { network }) })),
+    async connect() {
+      const addresses = ['payment', 'ordinals']
+      if (network !== 'Testnet4' && network !== 'Regtest')
+        return preferred(await ask('wallet_connect', { addresses, ...(network && { network }) }))
+      // Xverse accepts these two networks only in wallet_changeNetwork.
+      await ask('wallet_connect', { addresses })
+      await switchNetwork(name, isOn, change)
+      return current()
+    },
     current,
     // For BIP-322, a Ledger behind Xverse displays a dummy transaction instead of the message. Taproot has no other scheme.
     scheme: address => (isTaproot(address) ? 'bip322' : 'bip137'),
@@ -196,8 +205,7 @@ export function xverse(provider: Xverse, { name, xverse: network }: Network): Dr
           (await ask<{ psbt: string }>('signPsbt', { psbt, signInputs: { [address]: indexes(inputs) }, broadcast: false })).psbt,
       }
     },
-    requireNetwork: offerSwitch =>
-      switchNetwork(name, isOn, offerSwitch ? () => ask('wallet_changeNetwork', { name: network }) : undefined),
+    requireNetwork: offerSwitch => switchNetwork(name, isOn, offerSwitch ? change : undefined),
     async balance() {
       const { total, confirmed } = await ask<{ total: string; confirmed: string }>('getBalance')
       return { total: BigInt(total), available: BigInt(Math.min(Number(total), Number(confirmed))) }

@@ -62,7 +62,8 @@ function connector(c: Coffer, name: string, icon: unknown, chain: string, provid
 const balanceOf = '0x70a08231'
 const transfer = '0xa9059cbb'
 
-const transferGas = 21_000n
+/** Enough to pay a new address, as each deposit address is at first. That takes about 207,000 gas since Glamsterdam. */
+const transferGas = 300_000n
 /** The priority fee, in wei, that wallets offer by default even when the network asks for less. */
 const defaultTip = 2_000_000_000n
 
