@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -124,7 +125,7 @@ func (c *Consensus) send(leader ledger.MemberID, xs []*carried) {
 	}
 	b, err := c.cfg.Forwarder.Forward(ctx, leader, ledger.Marshal(req))
 	var replies [][]byte
-	if len(xs) == 1 || ledger.Unmarshal(b, &replies) != nil || len(replies) != len(xs) {
+	if len(xs) == 1 || bounded.Decode(ledger.Unmarshal, b, &replies) != nil || len(replies) != len(xs) {
 		replies = slices.Repeat([][]byte{b}, len(xs)) // A leader rejects a whole request with a single reply.
 	}
 	for i, x := range xs {

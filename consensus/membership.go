@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -336,7 +337,7 @@ func (c *Consensus) askMember(ctx context.Context, m ledger.MemberID, req reques
 		return 0, err
 	}
 	var r reply
-	if err := ledger.Unmarshal(b, &r); err != nil {
+	if err := bounded.Decode(ledger.Unmarshal, b, &r); err != nil {
 		return 0, err
 	}
 	if r.Failure != 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -23,7 +24,8 @@ var (
 const maxIndex = 1 << 62
 
 // checkFields checks what can be said about a request by itself, and returns its sender.
-func checkFields(command any) (ledger.MemberID, error) {
+func checkFields(command any) (_ ledger.MemberID, failure error) {
+	defer bounded.Contain(&failure)
 	cmd, ok := command.(raft.WithRPCHeader)
 	if !ok {
 		return ledger.MemberID{}, errRequest

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -123,7 +124,8 @@ func (k *sink) Write(b []byte) (int, error) {
 	return k.pipe.Write(b)
 }
 
-func (k *sink) receive(r io.Reader) error {
+func (k *sink) receive(r io.Reader) (failure error) {
+	defer bounded.Contain(&failure)
 	c := k.store.c
 	s, err := readPrefix(r, c.cfg.Cluster)
 	if err != nil {

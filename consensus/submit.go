@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -418,7 +419,7 @@ func (c *Consensus) ask(ctx context.Context, req request, attestation bool) (rep
 		return reply{}, fmt.Errorf("%w: ask leader %s: %w", ErrTimeout, leader, err)
 	}
 	var r reply
-	if err := ledger.Unmarshal(b, &r); err != nil {
+	if err := bounded.Decode(ledger.Unmarshal, b, &r); err != nil {
 		return reply{}, fmt.Errorf("%w: leader's reply: %w", ErrTimeout, err)
 	}
 	if r.Failure == 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -86,7 +87,7 @@ func (n *seats) askAround(ctx context.Context) {
 		go func() {
 			b, err := n.peers.Request(ctx, p2p.ID(m.ID), worker.RequestSeats, nil)
 			w := word{by: m.ID}
-			w.ok = err == nil && ledger.Unmarshal(b, &w.l) == nil
+			w.ok = err == nil && bounded.Decode(ledger.Unmarshal, b, &w.l) == nil
 			words <- w
 		}()
 	}

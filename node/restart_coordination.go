@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/worker"
@@ -202,7 +203,7 @@ func newStops(m *member, started time.Time, peers worker.Asker, unable func() st
 			if err != nil {
 				return a, err
 			}
-			return a, ledger.Unmarshal(b, &a)
+			return a, bounded.Decode(ledger.Unmarshal, b, &a)
 		},
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/display"
@@ -205,7 +206,7 @@ func bitcoinOf(a *client.Account) client.Position {
 
 // decimal reads a number in a node's answer. Anything that is not a natural number counts as 0.
 func decimal(text string) float64 {
-	n, ok := new(big.Int).SetString(text, 10)
+	n, ok := bounded.Integer(text)
 	if !ok || n.Sign() < 0 || n.BitLen() > 256 {
 		return 0
 	}

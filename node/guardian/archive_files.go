@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -40,7 +41,7 @@ func decodeLink(b []byte, head ledger.ArchiveHead) *link {
 		return nil
 	}
 	l := link{ledger.ArchiveHead{Segments: head.Segments - 1, Hash: ledger.Hash(b[:hashBytes])}, &ledger.Segment{}}
-	if body := b[hashBytes:]; l.previous.Next(sha256.Sum256(body)) != head || ledger.Unmarshal(body, l.segment) != nil {
+	if body := b[hashBytes:]; l.previous.Next(sha256.Sum256(body)) != head || bounded.Decode(ledger.Unmarshal, body, l.segment) != nil {
 		return nil
 	}
 	return &l

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/secret"
@@ -103,7 +104,8 @@ func (g *Guardian) downloadFrom(ctx context.Context, server string) snapshotAnsw
 	ctx, cancel := context.WithTimeout(ctx, booksWithin)
 	defer cancel()
 	a := snapshotAnswer{server: server}
-	a.err = g.get(ctx, server, "/v1/books", maxBooks, func(r io.Reader) error {
+	a.err = g.get(ctx, server, "/v1/books", maxBooks, func(r io.Reader) (err error) {
+		defer bounded.Contain(&err)
 		limited := memlimit.NewReader(r)
 		defer limited.Release()
 		state, cert, err := ledger.ReadCertifiedBooks(limited, g.Genesis)
@@ -126,7 +128,7 @@ func (g *Guardian) downloadGenesis(ctx context.Context) (genesis ledger.Genesis,
 		}
 		genesis = ledger.Genesis{}
 		b, err := hex.DecodeString(file.Genesis)
-		if err != nil || sha256.Sum256(b) != g.Genesis || ledger.Unmarshal(b, &genesis) != nil {
+		if err != nil || sha256.Sum256(b) != g.Genesis || bounded.Decode(ledger.Unmarshal, b, &genesis) != nil {
 			return fmt.Errorf("the server's genesis does not have the hash %s", g.Genesis)
 		}
 		return nil

@@ -50,7 +50,8 @@ func (o *Order) commitsTo(tx *wire.MsgTx) bool {
 }
 
 // packet decodes the order's transaction and the signatures collected so far.
-func (o *Order) packet() (*psbt.Packet, error) {
+func (o *Order) packet() (_ *psbt.Packet, failure error) {
+	defer bounded.Contain(&failure)
 	raw, err := base64.StdEncoding.DecodeString(o.PSBT)
 	if err != nil || !bounded.IsPSBT(raw) {
 		return nil, errors.New("the order's transaction cannot be read: it is not a complete PSBT in base64")

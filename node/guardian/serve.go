@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -272,6 +273,7 @@ func Request(books *ledger.State, by Signer, id ledger.AccountID, to string) (in
 
 // Ask submits a signed request to the guardian at url.
 func Ask(ctx context.Context, url string, in ledger.Intent) (p Payment, err error) {
+	defer bounded.Contain(&err)
 	body, err := json.Marshal(in)
 	if err != nil {
 		return p, err

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/redact"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/secret"
@@ -223,7 +224,8 @@ func (v *Venue) Quote(ctx context.Context, symbol string, now time.Time) (Quote,
 	return q, v.secrets.Hide(err)
 }
 
-func (v *Venue) quote(ctx context.Context, symbol string, now time.Time) (Quote, error) {
+func (v *Venue) quote(ctx context.Context, symbol string, now time.Time) (_ Quote, failure error) {
+	defer bounded.Contain(&failure)
 	if !v.Lists(symbol) {
 		return Quote{}, ErrNotListed
 	}

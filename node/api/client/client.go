@@ -151,6 +151,7 @@ func (c *Client) post(ctx context.Context, path string, in, out any) (status int
 }
 
 func (c *Client) do(ctx context.Context, method, path string, body []byte, out any) (status int, err error) {
+	defer bounded.Contain(&err)
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, fmt.Errorf("call %s: %w", c.name, secret.Hide(err))
@@ -358,10 +359,14 @@ func (c *Client) History(ctx context.Context, account, cursor string, limit int)
 	})
 }
 
+// maxListBytes limits the JSON of all pages of a list. A short page counts as leastPageBytes, so that a node cannot go on
+// for ever.
+const maxListBytes, leastPageBytes = 256 << 20, 32 << 10
+
 // pages reads a list of an account until it has so many entries, 0: all there are. add
 // says how many there are so far, and where the next page begins.
 func pages[T any](ctx context.Context, c *Client, account, list, cursor string, limit int, add func(*T) (have int, next string)) error {
-	for have := 0; ; {
+	for have, size := 0, 0; ; {
 		page := maxPage
 		if limit > 0 {
 			page = min(page, limit-have)
@@ -372,6 +377,10 @@ func pages[T any](ctx context.Context, c *Client, account, list, cursor string, 
 		}
 		if have, cursor = add(answer); cursor == "" || limit > 0 && have >= limit {
 			return nil
+		}
+		encoded, _ := json.Marshal(answer) // Unlike the response, this also counts the fields that the node has omitted.
+		if size += max(len(encoded), leastPageBytes); size > maxListBytes {
+			return fmt.Errorf("the list %q from %s exceeds %d MiB: read it in parts, with a limit", list, c.name, maxListBytes>>20)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -151,7 +152,8 @@ var errInvalidProof = errors.New("an invalid proof")
 
 // verifiedProof reads an account's proof from this node. It does not wait for the client's last write, whose log
 // index may be a lie.
-func (c *Client) verifiedProof(ctx context.Context, pin *Pin, account string) (*verifiedProof, error) {
+func (c *Client) verifiedProof(ctx context.Context, pin *Pin, account string) (_ *verifiedProof, failure error) {
+	defer bounded.Contain(&failure)
 	var answer Proof
 	if _, err := c.do(ctx, http.MethodGet, "/v1/accounts/"+url.PathEscape(account)+"/proof", nil, &answer); err != nil {
 		return nil, err

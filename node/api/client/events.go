@@ -133,9 +133,9 @@ func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels L
 			return fmt.Errorf("%w: %w", ErrNoAnswer, err)
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case errors.As(err, &p) && !p.Retryable:
+		case errors.Is(err, errInvalidFrame), errors.As(err, &p) && !p.Retryable:
 			if refusals++; refusals == len(nodes) { // One node's refusal may be its own fault.
-				return p
+				return err
 			}
 			continue
 		}
@@ -155,6 +155,27 @@ func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels L
 
 // ErrNoAnswer: no node answered until the end.
 var ErrNoAnswer = errors.New("no node answered")
+
+// errInvalidFrame ends the stream of one node, and Watch goes on at the next.
+var errInvalidFrame = errors.New("invalid frame")
+
+// wellFormed reports whether the frame's data has the type of its kind.
+func (f Frame) wellFormed() bool {
+	var data any
+	switch f.Kind {
+	case FrameLedger:
+		data = new(LedgerFrame)
+	case FrameReset:
+		data = new(Reset)
+	case FrameHealth:
+		data = new(HealthFrame)
+	case FrameLocal:
+		data = new(LocalFrame)
+	case FrameBeat:
+		data = new(Beat)
+	}
+	return data == nil || bounded.JSON(f.Data, data) == nil
+}
 
 // stopped is what f wanted.
 type stopped struct{ err error }
@@ -217,7 +238,12 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 				continue
 			}
 			x.Through = through
-			if err := f(x); err != nil {
+			if !x.wellFormed() {
+				return true, progressed, fmt.Errorf("%w from %s", errInvalidFrame, c.name)
+			}
+			if err := f(x); errors.Is(err, errInvalidFrame) {
+				return true, progressed, err
+			} else if err != nil {
 				return true, true, &stopped{err}
 			}
 			progressed = true

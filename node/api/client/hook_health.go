@@ -48,15 +48,15 @@ func (q *healthQueue) add(f Frame) error {
 		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 	}
 	if _, err := ParseAccount(x.Account); err != nil {
-		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
+		return fmt.Errorf("%w from %s: %w", errInvalidFrame, f.Node, err)
 	}
 	if len(x.AfterCuts.Targets()) > maxTargetsBytes {
-		return fmt.Errorf("invalid frame from %s: too many threshold cuts", f.Node)
+		return fmt.Errorf("%w from %s: too many threshold cuts", errInvalidFrame, f.Node)
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if _, known := q.latest[x.Account]; !known && len(q.latest) == maxHealthAccounts {
-		return fmt.Errorf("%s reported the health of more accounts than were requested", f.Node)
+		return fmt.Errorf("%w: %s reported the health of more accounts than were requested", errInvalidFrame, f.Node)
 	}
 	q.latest[x.Account] = x
 	select {

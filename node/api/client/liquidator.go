@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -607,7 +608,7 @@ func (p pair) leaving(bonus uint64) string {
 
 // number reads an amount of an answer; what is none counts as nothing.
 func number(s string) *big.Int {
-	n, ok := new(big.Int).SetString(s, 10)
+	n, ok := bounded.Integer(s)
 	if !ok {
 		return new(big.Int)
 	}

@@ -9,6 +9,8 @@ package display
 import (
 	"math/big"
 	"strings"
+
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // Rounding specifies what happens to the digits that are not shown.
@@ -59,7 +61,7 @@ func Amount(units string, decimals uint8, symbol string, r Rounding) (string, bo
 }
 
 func beforeShareRounding(units string) string {
-	n, ok := new(big.Int).SetString(units, 10)
+	n, ok := bounded.Integer(units)
 	if !ok || n.Cmp(big.NewInt(dustUnits)) < 0 {
 		return units
 	}
@@ -127,7 +129,7 @@ func dollars(value string, places int, r Rounding) (string, bool) {
 
 // number formats units/10^decimals with at most the given places. It rounds the magnitude.
 func number(units string, decimals, places int, r Rounding) (string, bool) {
-	n, ok := new(big.Int).SetString(units, 10)
+	n, ok := bounded.Integer(units)
 	if !ok {
 		return "", false
 	}

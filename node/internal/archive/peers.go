@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -177,7 +178,8 @@ func (f *fetch) fromAny(try func(Peer) (bool, error)) bool {
 }
 
 // fetchLinks extends the chain backwards.
-func (s *Store) fetchLinks(ctx context.Context, p Peer) (bool, error) {
+func (s *Store) fetchLinks(ctx context.Context, p Peer) (_ bool, failure error) {
+	defer bounded.Contain(&failure)
 	s.mu.RLock()
 	base := s.base
 	s.mu.RUnlock()
@@ -241,7 +243,7 @@ func (p Peer) download(ctx context.Context, number uint64, digest ledger.Hash) (
 // restore stores a verified encoding, unless the head has changed so that it is no longer needed.
 func (s *Store) restore(number uint64, previous ledger.Hash, body []byte) error {
 	var g ledger.Segment
-	if err := ledger.Unmarshal(body, &g); err != nil {
+	if err := bounded.Decode(ledger.Unmarshal, body, &g); err != nil {
 		return err
 	}
 	if g.Number != number || len(g.Inflows)+len(g.Outflows)+len(g.Batches) > maxRecords {

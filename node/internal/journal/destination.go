@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/objectstore"
@@ -148,7 +149,7 @@ func (d destination) read(ctx context.Context, name string, limit int64, decode 
 			return fmt.Errorf("download %s: %w", name, err)
 		}
 		// A response that does not announce its length can break off without an error.
-		if err := damaged(name, decode(b)); repeated || !errors.Is(err, errDamaged) {
+		if err := damaged(name, bounded.Run(func() error { return decode(b) })); repeated || !errors.Is(err, errDamaged) {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -133,6 +134,7 @@ func (d destination) putSnapshot(ctx context.Context, o object, s snapshot, at r
 }
 
 func (d destination) getSnapshot(ctx context.Context, o object, g ledger.Genesis, limit int64) (s snapshot, at raftPosition, err error) {
+	defer bounded.Contain(&err)
 	err = d.read(ctx, o.name(), limit, func(b []byte) error {
 		z, err := gzip.NewReader(bytes.NewReader(b))
 		if err != nil {

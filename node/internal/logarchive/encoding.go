@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -94,7 +95,8 @@ func appendOutcome(b []byte, h ledger.Header) []byte {
 
 // Decode reads an encoded page from an untrusted source. The page's hashes lead to the head that
 // its certificate names, but no signature has been checked.
-func Decode(encoded []byte) (Page, error) {
+func Decode(encoded []byte) (_ Page, failure error) {
+	defer bounded.Contain(&failure)
 	compressed, ok := bytes.CutPrefix(encoded, []byte(magic))
 	if !ok {
 		return Page{}, errors.New("the data is not a log page in a known format")

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -71,7 +72,8 @@ var ErrOtherHistory = errors.New("the certified log continues a different histor
 
 // Verify checks that the page is certified and continues s, without executing anything. It removes
 // the activations that s already knows, because it does not check them.
-func (p *Page) Verify(s *ledger.State) error {
+func (p *Page) Verify(s *ledger.State) (failure error) {
+	defer bounded.Contain(&failure)
 	if err := p.check(); err != nil {
 		return err
 	}

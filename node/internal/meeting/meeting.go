@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -137,7 +138,7 @@ func Exchange[T any](ctx context.Context, m *Meeting, round string, own T) (map[
 				return all, fmt.Errorf("%s has ended its command without sending its %s", a.from.Name, round)
 			case a.err != nil:
 				waiting[a.from.ID] = a.describe()
-			case ledger.Unmarshal(a.body, &message) != nil:
+			case bounded.Decode(ledger.Unmarshal, a.body, &message) != nil:
 				return all, fmt.Errorf("the %s of %s cannot be decoded: all operators must use the same release", round, a.from.Name)
 			default:
 				all[a.from.ID] = message

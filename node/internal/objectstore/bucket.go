@@ -11,6 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/redact"
 )
 
@@ -72,7 +73,8 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	return fmt.Errorf("bucket %s at %s: %s", b.at.bucket, b.at.host, b.secrets.Hide(err).Error())
 }
 
-func (b *bucket) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+func (b *bucket) Put(ctx context.Context, name string, r io.Reader, size int64) (failure error) {
+	defer bounded.Contain(&failure)
 	if err := checkPut(name, size); err != nil {
 		return err
 	}
@@ -96,7 +98,8 @@ func (r *exactReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (b *bucket) Get(ctx context.Context, name string) (_ io.ReadCloser, failure error) {
+	defer bounded.Contain(&failure)
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
@@ -130,7 +133,8 @@ func (d download) Read(p []byte) (int, error) {
 	return n, d.explain(err)
 }
 
-func (b *bucket) List(ctx context.Context, visit func(name string) error) error {
+func (b *bucket) List(ctx context.Context, visit func(name string) error) (failure error) {
+	defer bounded.Contain(&failure)
 	var sample string // It is replaced ever more rarely, so it recurs in a cycle of any length.
 	listed, repeats := 0, 0
 	for object := range b.client.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{Prefix: b.at.prefix}) {
@@ -154,7 +158,8 @@ func (b *bucket) List(ctx context.Context, visit func(name string) error) error 
 	return b.explain(ctx, ctx.Err()) // The client ends a cancelled listing without an error.
 }
 
-func (b *bucket) Delete(ctx context.Context, name string) error {
+func (b *bucket) Delete(ctx context.Context, name string) (failure error) {
+	defer bounded.Contain(&failure)
 	if err := checkName(name); err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil && response.Header.Get("X-Amz-Delete-Marker") == "true" {
 		t.sawDeleteMarker.Store(true)
 	}
+	if err == nil && r.Method != http.MethodGet { // The caller limits an object.
+		response.Body = http.MaxBytesReader(nil, response.Body, maxQueryBytes)
+	}
 	return response, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/display"
 )
@@ -208,7 +209,7 @@ func Percent(ray string) string {
 
 // Scaled formats n/10^digits with the given number of decimals, rounded down.
 func Scaled(n string, digits, decimals int) string {
-	v, ok := new(big.Int).SetString(n, 10)
+	v, ok := bounded.Integer(n)
 	if !ok {
 		return "–"
 	}
@@ -249,8 +250,8 @@ func textOrDash(text string, _ bool) string { return OrDash(text) }
 
 // IsLess compares two amounts in base units. It is false if either is not a number.
 func IsLess(a, b string) bool {
-	x, okX := new(big.Int).SetString(a, 10)
-	y, okY := new(big.Int).SetString(b, 10)
+	x, okX := bounded.Integer(a)
+	y, okY := bounded.Integer(b)
 	return okX && okY && x.Cmp(y) < 0
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/custodian"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -126,7 +127,8 @@ func (d *daemon) run() error {
 	}
 }
 
-func (d *daemon) round() (custodian.Event, error) {
+func (d *daemon) round() (_ custodian.Event, failure error) {
+	defer bounded.Contain(&failure)
 	if d.keeper == nil || d.unpinned {
 		if err := d.reconnect(); d.keeper == nil { // An earlier connection can go on without the first node.
 			return custodian.Event{}, err

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/venues"
@@ -268,7 +269,8 @@ func hopeless(err error) bool {
 		errors.Is(err, client.ErrNotController) || client.IsCode(err, "UNKNOWN_ACCOUNT")
 }
 
-func (b *bot) round(ctx context.Context) error {
+func (b *bot) round(ctx context.Context) (failure error) {
+	defer bounded.Contain(&failure)
 	if b.assets == nil {
 		if err := b.connect(ctx); err != nil {
 			return err

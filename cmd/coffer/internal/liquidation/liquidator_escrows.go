@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -186,7 +187,7 @@ func (b *escrowBot) affordableFirst(ctx context.Context, list []client.AtRiskEsc
 	}
 	var affordable, others []client.AtRiskEscrow
 	for _, e := range list {
-		if cost, ok := new(big.Int).SetString(e.Quote.Repaid, 10); ok && funds[e.Pool] != nil && cost.Cmp(funds[e.Pool]) <= 0 {
+		if cost, ok := bounded.Integer(e.Quote.Repaid); ok && funds[e.Pool] != nil && cost.Cmp(funds[e.Pool]) <= 0 {
 			affordable = append(affordable, e)
 		} else {
 			others = append(others, e)
@@ -215,7 +216,7 @@ func (b *escrowBot) value(ctx context.Context, id, units string, side func(price
 	if err != nil {
 		return nil, err
 	}
-	amount, ok := new(big.Int).SetString(units, 10)
+	amount, ok := bounded.Integer(units)
 	if side(p) == nil || !ok {
 		return nil, fmt.Errorf("the node's quote for an escrow loan has no amount or price for %s", id)
 	}
@@ -236,8 +237,8 @@ func (b *escrowBot) priceOf(ctx context.Context, id string) (price, error) {
 		p.low = b.VenuePrice(ctx, b.assets[id].PriceSymbol())
 	}
 	if p.high = p.low; p.low == nil && pool.Price != nil {
-		p.low, _ = new(big.Int).SetString(pool.Price.Low, 10)
-		p.high, _ = new(big.Int).SetString(pool.Price.High, 10)
+		p.low, _ = bounded.Integer(pool.Price.Low)
+		p.high, _ = bounded.Integer(pool.Price.High)
 	}
 	b.prices[id] = p
 	return p, nil

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	// Shoutrrr saves us the URL formats and ntfy's protocol.
 	// Only three of its services are imported, because its router would link all of them.
@@ -182,7 +183,8 @@ func (d Destination) Send(ctx context.Context, m Message) error {
 	return cmp.Or(ctx.Err(), fmt.Errorf("%s: no response within %s", d, sendTimeout))
 }
 
-func sendNtfy(u *url.URL, m Message) error {
+func sendNtfy(u *url.URL, m Message) (failure error) {
+	defer bounded.Contain(&failure)
 	var s ntfy.Service
 	if err := s.Initialize(u, nil); err != nil {
 		return err

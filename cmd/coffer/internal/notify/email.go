@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/node/loopback"
 	email "github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 )
@@ -27,7 +28,8 @@ const quitTimeout = time.Second
 
 // sendEmail uses Shoutrrr only to read the URL. Its client in version 0.13.2 lacks AUTH LOGIN, has
 // no deadline once it is connected, and reports an accepted message as failed if QUIT fails.
-func sendEmail(ctx context.Context, u *url.URL, m Message) error {
+func sendEmail(ctx context.Context, u *url.URL, m Message) (failure error) {
+	defer bounded.Contain(&failure)
 	var s email.Service
 	if err := s.Initialize(u, nil); err != nil {
 		return err
@@ -40,7 +42,7 @@ func sendEmail(ctx context.Context, u *url.URL, m Message) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	c, err := openSession(conn, config)
+	c, err := openSession(limitedConn{conn, io.LimitReader(conn, maxResponseBytes)}, config)
 	if err != nil {
 		return err
 	}
@@ -52,6 +54,14 @@ func sendEmail(ctx context.Context, u *url.URL, m Message) error {
 	_ = c.Quit()
 	return nil
 }
+
+// limitedConn ends after a number of received bytes. Package smtp would read a reply of any length.
+type limitedConn struct {
+	net.Conn
+	received io.Reader
+}
+
+func (c limitedConn) Read(b []byte) (int, error) { return c.received.Read(b) }
 
 // openSession greets the server, starts TLS and logs in, as far as the URL asks for it.
 func openSession(conn net.Conn, config *email.Config) (*smtp.Client, error) {

@@ -50,7 +50,7 @@ func number(text string) *big.Int {
 	if !digitsPattern.MatchString(text) {
 		return nil
 	}
-	n, _ := new(big.Int).SetString(text, 10)
+	n, _ := bounded.Integer(text)
 	return n
 }
 

@@ -135,7 +135,11 @@ func nodeNames(nodes []*client.Client) (names []string) {
 // together with them, so a restart neither loses nor repeats one.
 func (n *notifier) update(change func(*tracker) []Message) {
 	n.mu.Lock()
-	messages := change(n.tracker)
+	var messages []Message
+	// The change uses a node's answers, which must not end the warnings from other nodes.
+	if err := bounded.Run(func() error { messages = change(n.tracker); return nil }); err != nil {
+		n.Failed(err)
+	}
 	for _, m := range messages {
 		if n.group != nil {
 			n.group.route(m)

@@ -46,6 +46,7 @@ func sendTelegram(ctx context.Context, u *url.URL, api string, m Message) error 
 
 // callTelegram calls a method of the Bot API with the token in u. Its error can contain the token.
 func callTelegram[T any](ctx context.Context, u *url.URL, api, method string, parameters any) (result T, err error) {
+	defer bounded.Contain(&err)
 	body, err := json.Marshal(parameters)
 	if err != nil {
 		return result, err
