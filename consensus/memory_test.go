@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -98,10 +99,13 @@ func TestOnlyAnotherMembersSnapshotHasAMemoryLimit(t *testing.T) {
 }
 
 func FuzzConfiguration(f *testing.F) {
-	f.Add(configuration(raft.Server{ID: "a", Address: "b"}))
+	fuzztest.Add(f, 500, configuration(raft.Server{ID: "a", Address: "b"}, raft.Server{Suffrage: raft.Nonvoter, ID: "c", Address: "d"}))
 	f.Add(append([]byte("\x81\xa7Servers\xdc\xff\xff"), bytes.Repeat([]byte{0x80}, 0xffff)...))
 	f.Add([]byte("\x81\xa7Servers\xdd\x00\xff\xff\xff"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		alloctest.Within(t, 4*len(b), func() { _, _ = decodeConfiguration(b) })
+		alloctest.Within(t, 4*len(b), func() {
+			_, err := decodeConfiguration(b)
+			fuzztest.Accepted(t, err)
+		})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
@@ -15,14 +16,12 @@ import (
 // and nothing that arrives panics the codec.
 func FuzzCommandDecode(f *testing.F) {
 	c, _, borrower := Lent(f)
-	f.Add(Marshal(Command{Intent: borrower.Sign(c.Text(borrower, c.BorrowUSDT("1000000")))}))
-	for _, raw := range c.Log[len(c.Log)-40:] {
-		f.Add(raw)
-	}
+	borrow := Marshal(Command{Intent: borrower.Sign(c.Text(borrower, c.BorrowUSDT("1000000")))})
+	fuzztest.Add(f, 1000, append([][]byte{borrow}, c.Log[len(c.Log)-40:]...)...)
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		alloctest.Within(t, 128*len(raw), func() { _ = Unmarshal(raw, new(Command)) })
 		var cmd Command
-		if err := Unmarshal(raw, &cmd); err != nil {
+		if !fuzztest.Accepted(t, Unmarshal(raw, &cmd)) {
 			return
 		}
 		if again := Marshal(cmd); string(again) != string(raw) {

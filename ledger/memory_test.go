@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/internal/cborshape"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 	"github.com/coffer-network/coffer/internal/memlimit"
 	. "github.com/coffer-network/coffer/ledger"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
@@ -32,12 +33,15 @@ func FuzzReadState(f *testing.F) {
 	if err := c.State.Encode(&valid); err != nil {
 		f.Fatal(err)
 	}
-	f.Add(valid.Bytes())
+	fuzztest.Add(f, 100, valid.Bytes())
 	f.Add(firstFrameWith(f, make([]struct{}, 1<<16)))
 	f.Add(firstFrameWith(f, make([]*Attempt, 1<<16)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		const emptyStateBytes = 8 << 20
-		alloctest.Within(t, emptyStateBytes+256*len(b), func() { _, _ = ReadState(bytes.NewReader(b)) })
+		alloctest.Within(t, emptyStateBytes+256*len(b), func() {
+			_, err := ReadState(bytes.NewReader(b))
+			fuzztest.Accepted(t, err)
+		})
 	})
 }
 

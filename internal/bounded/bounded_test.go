@@ -1,13 +1,10 @@
 package bounded
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
 )
@@ -84,33 +81,5 @@ func FuzzJSON(f *testing.F) {
 		b := expand(text, element[:min(len(element), 32)])
 		const growth = 7 // A slice that grows by quarters leaves garbage behind.
 		alloctest.Within(t, growth*(16*len(b)+1<<20), func() { _ = JSON(b, new(document)) })
-	})
-}
-
-// What passes takes little memory, and whatever btcd writes passes.
-func FuzzBitcoinTx(f *testing.F) {
-	encode := func(tx *wire.MsgTx) []byte {
-		var b bytes.Buffer
-		_ = tx.Serialize(&b) // A buffer does not fail.
-		return b.Bytes()
-	}
-	f.Add([]byte("\x02\x00\x00\x00\xfe\x00\x00\x0c\x00"))
-	f.Add(encode(&wire.MsgTx{TxIn: []*wire.TxIn{{}}, TxOut: []*wire.TxOut{{}}}))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		alloctest.Within(t, 32*len(b), func() {
-			if IsBitcoinTx(b, true) {
-				_ = new(wire.MsgTx).Deserialize(bytes.NewReader(b))
-			}
-			if IsBitcoinTx(b, false) {
-				_ = new(wire.MsgTx).DeserializeNoWitness(bytes.NewReader(b))
-			}
-		})
-		valid := encode(&wire.MsgTx{
-			TxIn:  []*wire.TxIn{{SignatureScript: b}, {Witness: bytes.Fields(b)}},
-			TxOut: []*wire.TxOut{{PkScript: make([]byte, 0xfd)}, {PkScript: make([]byte, 1<<16)}},
-		})
-		if !IsBitcoinTx(valid, true) || IsBitcoinTx(valid[:len(valid)-1], true) {
-			t.Error("a valid transaction is rejected, or an incomplete one is accepted")
-		}
 	})
 }

@@ -4,11 +4,15 @@ package fuzztest
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // Add adds the seeds to a target that takes one []byte, and n mutations of them that are the same in every run.
@@ -28,6 +32,15 @@ func Add(f *testing.F, n int, seeds ...[]byte) {
 		}
 		f.Add(b)
 	}
+}
+
+// Accepted reports whether a decoder's error is nil. It fails the test if the error is a contained panic.
+// The ledger cannot import package bounded, so only the text shows a panic that it has recovered.
+func Accepted(t testing.TB, err error) bool {
+	if t.Helper(); errors.Is(err, bounded.ErrPanic) || err != nil && strings.Contains(err.Error(), "runtime error: ") {
+		t.Fatal(err)
+	}
+	return err == nil
 }
 
 var (

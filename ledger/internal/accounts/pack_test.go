@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -97,20 +98,21 @@ func TestPackedAccount(t *testing.T) {
 
 // Whatever is read packs to the same bytes again, and CBOR agrees about it.
 func FuzzPackedAccount(f *testing.F) {
+	var seeds [][]byte
 	for _, borrower := range []string{ // each with three positions and a wallet
 		"030208dd1648180cbf80000005050a0b48e6c00007000508f141ad2e0001336569703135353a313a3078306638383761633639383662303062626465346161393161306238323433306137383265393336303200baf8bcf7a73180d095ffbc310001000000",
 		"03010003272c350200080e403dda6099d955060501f3211980000001526269703132323a30303030303030303030313964363638396330383561653136353833316539333a6263317164626638623538646563333032343264643365316136343333316239646163646235386366611a008b82ebf9a53180d095ffbc310001000000",
 		"03030540715fa300000405452c24815500070005074864e1b40001336569703135353a313a3078646562643563383863373063353438323036363564303333373366316462336566653435353531660900c4a1c0f3a63180d095ffbc310001000000",
 		"030200080abdd2c92e9e9e8003000515a0202dfb07050483da7000000001526269703132323a30303030303030303030313964363638396330383561653136353833316539333a6263317130613630333262653535306432616536323835356363333238393764326464313637373536301100aef6d2eaae3180d095ffbc310001000000",
 	} {
-		f.Add(storage.Must(hex.DecodeString(borrower)))
+		seeds = append(seeds, storage.Must(hex.DecodeString(borrower)))
 	}
-	f.Add(Pack(nil, Account{}))
-	f.Add(Pack(nil, Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: core.OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}))
+	rare := Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: core.OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}
+	fuzztest.Add(f, 1000, append(seeds, Pack(nil, Account{}), Pack(nil, rare))...)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		alloctest.Within(t, 256*len(b), func() { _, _ = Unpack(string(b)) })
 		a, err := Unpack(string(b))
-		if err != nil {
+		if !fuzztest.Accepted(t, err) {
 			return
 		}
 		if string(Pack(nil, a)) != string(b) {
