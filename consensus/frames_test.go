@@ -25,7 +25,7 @@ func (r *recorded) Read([]byte) (int, error)                                 { r
 func (r *recorded) Write(b []byte) (int, error)                              { return r.bytes.Write(b) }
 
 // encoded returns the bytes that raft's own transport makes of a request.
-func encoded(t *testing.T, send func(*raft.NetworkTransport) error) []byte {
+func encoded(t testing.TB, send func(*raft.NetworkTransport) error) []byte {
 	r := &recorded{}
 	transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: r, MsgpackUseNewTimeFormat: true, Logger: newRaftLogger(newCluster(t, 1).quiet)})
 	defer transport.Close()

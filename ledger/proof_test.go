@@ -18,7 +18,7 @@ import (
 )
 
 // provable is a ledger with a root, and the certificate over it.
-func provable(t *testing.T) (c *Cluster, id AccountID, cert Certificate) {
+func provable(t testing.TB) (c *Cluster, id AccountID, cert Certificate) {
 	t.Helper()
 	c, _, borrower := Lent(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vectors stable
 	c.Ask(borrower, c.BorrowUSDT("20000000000"))

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
-func publicPreParams(t *testing.T) []*keygen.LocalPreParams {
+func publicPreParams(t testing.TB) []*keygen.LocalPreParams {
 	t.Helper()
 	var f struct{ Sets []*keygen.LocalPreParams }
 	if err := json.Unmarshal(must(os.ReadFile("tsstest/testdata/preparams-TEST-ONLY.json")), &f); err != nil {

@@ -45,7 +45,7 @@ var stands = map[string]stand{
 	"server": {path: "/venue/BTC", last: `"50000.12000000"`, time: "2023-11-14T22:13:18.5Z", old: "2023-11-14T22:12:19Z", ahead: "2023-11-14T22:14:21Z", about: "BTC", other: "ETH"},
 }
 
-func open(t *testing.T, name, base string, c *http.Client) *Venue {
+func open(t testing.TB, name, base string, c *http.Client) *Venue {
 	t.Helper()
 	v, err := At(name, base, c)
 	if name == "server" {

@@ -58,7 +58,7 @@ func (h history) replay(s *Store, from int) *Store {
 func open(dir string) *Store { return Open(dir, slog.New(slog.DiscardHandler), func() {}) }
 
 // stored returns a store that has all of h on disk.
-func (h history) stored(t *testing.T) *Store {
+func (h history) stored(t testing.TB) *Store {
 	s := h.replay(open(t.TempDir()), 0)
 	s.Sync()
 	return s
