@@ -71,6 +71,17 @@ func FuzzPSBT(f *testing.F) {
 		seeds = append(seeds, b)
 	}
 	fuzztest.Add(f, 1500, seeds...)
+	// btcd panics on a derivation without a fingerprint, and on a number of leaf hashes whose size overflows.
+	hashes := []byte{0xff, 0, 0, 0, 0, 0, 0, 0, 8}
+	for _, p := range []psbt.Packet{
+		{Inputs: []psbt.PInput{{Unknowns: []*psbt.Unknown{{Key: append([]byte{0x06}, key...)}}}}, Outputs: []psbt.POutput{{}}},
+		{Inputs: []psbt.PInput{{Unknowns: []*psbt.Unknown{{Key: append([]byte{0x16}, key[1:]...), Value: hashes}}}}, Outputs: []psbt.POutput{{}}},
+		{Inputs: []psbt.PInput{{}}, Outputs: []psbt.POutput{{Unknowns: []*psbt.Unknown{{Key: append([]byte{0x02}, key...)}}}}},
+		{Inputs: []psbt.PInput{{}}, Outputs: []psbt.POutput{{Unknowns: []*psbt.Unknown{{Key: append([]byte{0x07}, key[1:]...), Value: hashes}}}}},
+	} {
+		p.UnsignedTx = transaction(nil)
+		f.Add(encode(f, &p))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if !bounded.IsPSBT(b) {
 			return
