@@ -70,6 +70,7 @@ func FuzzPoll(f *testing.F) {
 		seeds = append(seeds, must(json.Marshal(responses{pools(false)["btc"], a})))
 	}
 	fuzztest.Add(f, 600, seeds...)
+	f.Add([]byte(strings.Replace(string(seeds[0]), "2900000000000", strings.Repeat("9", 5000), 1)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r responses
 		if !fuzztest.Accepted(t, bounded.JSON(b, &r)) {
