@@ -19,14 +19,16 @@ func FuzzTransaction(f *testing.F) {
 		f.Fatal(err)
 	}
 	payer := solana.PublicKey{1}
-	message, err := c.encode(order{payer: payer, owner: payer, to: solana.PublicKey{2}, amount: 1, number: 1})
+	message, err := c.encode(order{payer: payer, owner: payer, to: solana.PublicKey{2}, amount: 1, number: 1, marker: 1, units: 1000})
 	if err != nil {
 		f.Fatal(err)
 	}
 	response := func(body string) []byte {
 		return []byte(`{"slot":1,"transaction":` + body + `,"meta":{"err":null,"preTokenBalances":[{"accountIndex":1,"uiTokenAmount":{"amount":"1"}}]}}`)
 	}
-	inBytes := func(raw []byte) []byte { return response(`["` + base64.StdEncoding.EncodeToString(raw) + `","base64"]`) }
+	inBytes := func(raw []byte) []byte {
+		return response(`["` + base64.StdEncoding.EncodeToString(raw) + `","base64"]`)
+	}
 	raw := append(append([]byte{1}, make([]byte, 64)...), message...)
 	fuzztest.Add(f, 3000, raw, inBytes(raw), response(fmt.Sprintf(`{"signatures":["%s"],"message":{"accountKeys":["%s"]}}`, solana.Signature{}, payer)))
 	f.Fuzz(func(t *testing.T, b []byte) {

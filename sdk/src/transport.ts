@@ -122,7 +122,8 @@ function rateLimited(answer: Response, body: string): Partial<Schemas['Problem']
   }
 }
 
-async function bounded(answer: Response, end: AbortSignal): Promise<string> {
+/** Reads a response of at most 16 MiB. */
+export async function bounded(answer: Response, end: AbortSignal): Promise<string> {
   let out = ''
   for await (const part of pieces(answer, end)) {
     out += part

@@ -1,5 +1,5 @@
 import type { components } from './api.js'
-import { admitted, type Coffer, errorOf, pause, pieces, vouch } from './client.js'
+import { admitted, bounded, type Coffer, errorOf, pause, pieces, vouch } from './client.js'
 import { CofferError } from './codes.js'
 import { inCoins } from './coins.js'
 
@@ -63,7 +63,7 @@ export async function* watch(
         cache: 'no-store',
       })
       c.link.traffic.observe(node, false, answer)
-      if (!answer.ok) throw errorOf(node, answer.status, await answer.json())
+      if (!answer.ok) throw errorOf(node, answer.status, JSON.parse(await bounded(answer, stop.signal)))
       for await (const { id, event, data } of frames(answer, stop.signal)) {
         clearTimeout(quiet)
         quiet = setTimeout(end, silence)

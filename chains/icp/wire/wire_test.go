@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/alloctest"
+	"github.com/coffer-network/coffer/internal/fuzztest"
 	"github.com/coffer-network/coffer/internal/iccert"
 )
 
@@ -64,7 +65,7 @@ func TestHash(t *testing.T) {
 
 // No input causes a panic, or takes memory out of proportion to its length.
 func FuzzCandid(f *testing.F) {
-	f.Add(Encode("a", Some(uint64(1)), []any{Rec(map[string]any{"x": nil})}))
+	fuzztest.Add(f, 1000, Encode("a", Some(uint64(1)), []any{Rec(map[string]any{"x": nil})}), Encode(Value(map[string]any{"tx": []any{"a", uint64(1)}})))
 	f.Add([]byte("DIDL\x01\x6c\x01\x00\x00\x01\x00"))                                                     // a record that contains itself
 	f.Add([]byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\xff\xff\xff\xff\x0f"))                                 // a huge vector of nulls
 	f.Add(append([]byte("DIDL\x02\x6d\x01\x6c\x01\x00\x7f\x01\x00\x80\x80\x04"), make([]byte, 1<<14)...)) // records that take no bytes
@@ -82,7 +83,7 @@ func FuzzCandid(f *testing.F) {
 }
 
 func FuzzCertificate(f *testing.F) {
-	f.Add([]byte{0xa2, 0x64, 't', 'r', 'e', 'e', 0x83, 2, 0x41, 1, 0x82, 3, 0x41, 2, 0x69, 's', 'i', 'g', 'n', 'a', 't', 'u', 'r', 'e', 0x40})
+	fuzztest.Add(f, 1000, []byte{0xa2, 0x64, 't', 'r', 'e', 'e', 0x83, 2, 0x41, 1, 0x82, 3, 0x41, 2, 0x69, 's', 'i', 'g', 'n', 'a', 't', 'u', 'r', 'e', 0x40})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		alloctest.Within(t, 256*len(b), func() { _, _ = Verify(b, []byte(iccert.KeyPrefix), []byte{1}) })
 		if _, err := Verify(b, []byte(iccert.KeyPrefix), []byte{1}); err == nil {

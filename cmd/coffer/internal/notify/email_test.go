@@ -3,6 +3,7 @@ package notify
 import (
 	"crypto/tls"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net"
 	"net/http/httptest"
@@ -107,5 +108,21 @@ func TestEmailIsSentExactlyIfTheServerAcceptsIt(t *testing.T) {
 func TestAuthLoginNeedsEncryption(t *testing.T) {
 	if _, _, err := new(loginAuth).Start(&smtp.ServerInfo{Name: "mail.example.org"}); err == nil {
 		t.Error("the password would be sent in the clear")
+	}
+}
+
+func TestAnEndlessReplyOfAMailServerIsCutOff(t *testing.T) {
+	l := must((&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0"))
+	defer func() { _ = l.Close() }()
+	const endless = 64 * maxResponseBytes // more than the sockets buffer
+	cut := make(chan error, 1)
+	go func() {
+		conn := must(l.Accept())
+		_, err := conn.Write([]byte("220 " + strings.Repeat("x", endless)))
+		cut <- errors.Join(err, conn.Close())
+	}()
+	d := destination(t, fmt.Sprintf("smtp://%s/?from=a@example.org&to=b@example.org", l.Addr()))
+	if err := d.Send(t.Context(), Message{}); err == nil || <-cut == nil {
+		t.Errorf("the whole reply was read: %v", err)
 	}
 }
