@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -75,6 +76,7 @@ type siege struct {
 	before  Receipt   // of a command that was certified before the attack
 	rewinds int
 	payouts int
+	lines   *logLines
 
 	certified []ledger.Approval // every certificate that an honest member was seen to hold
 }
@@ -103,8 +105,12 @@ func newSiege(t *testing.T, c *cluster) *siege {
 	for _, m := range c.members {
 		m.log = strictLog{newMemoryLog()}
 	}
+	lines := &logLines{lines: map[string]logLine{}}
+	if !c.quiet.Enabled(t.Context(), slog.LevelError) { // CONSENSUS_LOG is not set
+		c.quiet = slog.New(slog.NewTextHandler(lines, nil))
+	}
 	c.start(c.members...)
-	s := &siege{cluster: c, before: c.submit(c.leader(), "plan before")}
+	s := &siege{cluster: c, lines: lines, before: c.submit(c.leader(), "plan before")}
 	for _, m := range c.members {
 		c.promised(m, s.before.Height)
 	}
@@ -151,6 +157,7 @@ func (s *siege) tend() {
 			s.stop(m)
 			s.start(m)
 		case err != nil:
+			s.report()
 			s.t.Fatalf("member %d ended: %v", m.n, err)
 		}
 	}
@@ -197,16 +204,7 @@ func (s *siege) mustPay(when string, within time.Duration) {
 	if s.pays(within) {
 		return
 	}
-	for _, m := range s.honest {
-		st := m.Status()
-		s.t.Logf("member %d: %s in term %d, leader %.8s, log to %d, applied %d, height %d, confirmed %d, promised %d, unproven %d, forked %d, shuns %d",
-			m.n, m.raft.State(), st.Term, st.Leader, m.fence.lastIndex(), m.now().index, st.Height, st.Confirmed, st.Promised, st.Unproven, st.Forked, len(st.Shunned))
-		m.pool.mu.Lock()
-		for id, h := range m.pool.holds {
-			s.t.Logf("  member %d told %d/%d at height %d, agrees at %d, differs at %d", s.find(id).n, h.told.Index, h.told.Term, h.told.Height, h.ours, h.theirs)
-		}
-		m.pool.mu.Unlock()
-	}
+	s.report()
 	s.t.Fatalf("%s, no payout was certified within %s (%d rewinds)", when, within, s.rewinds)
 }
 
