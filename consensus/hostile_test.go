@@ -153,7 +153,8 @@ func (s *siege) tend() {
 		case errors.Is(err, ErrRewind):
 			s.rewinds++
 			to, _ := m.guard.number(keyRewindTo)
-			s.t.Logf("%s member %d keeps its log up to %d: %v", time.Now().Format("04:05"), m.n, to, err)
+			s.t.Logf("%s member %d (%s, log %s, obstructed %t) keeps its log up to %d: %v",
+				time.Now().Format("04:05"), m.n, m.raft.State(), logTerms(m), m.obstructed(m.now()), to, err)
 			s.stop(m)
 			s.start(m)
 		case err != nil:
