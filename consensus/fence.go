@@ -81,7 +81,7 @@ func (f *fence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 	if !ok {
 		return errors.New("transport without pre-vote")
 	}
-	if err := f.mayElect(args.LastLogIndex); err != nil {
+	if err := f.mayStand(args.LastLogIndex); err != nil {
 		return err
 	}
 	if err := t.RequestPreVote(id, target, args, resp); err != nil {
@@ -92,7 +92,7 @@ func (f *fence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 
 // RequestVote asks nobody if this replica may not be elected.
 func (f *fence) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if err := f.mayElect(args.LastLogIndex); err != nil {
+	if err := f.mayStand(args.LastLogIndex); err != nil {
 		return err
 	}
 	if err := f.Transport.RequestVote(id, target, args, resp); err != nil {

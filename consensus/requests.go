@@ -14,9 +14,10 @@ import (
 // the node's log. docs/protocol/messages.md lists them by field.
 
 var (
-	errRequest   = errors.New("malformed raft request")
-	errNotLeader = errors.New("the sender is not this node's leader")
-	errShortLog  = errors.New("the candidate's log ends before the entry that this node has approved")
+	errRequest       = errors.New("malformed raft request")
+	errNotLeader     = errors.New("the sender is not this node's leader")
+	errShortLog      = errors.New("the candidate's log ends before the entry that this node has approved")
+	errRewindPending = errors.New("this node is waiting to rewind its log and does not stand for election")
 )
 
 // maxIndex is beyond any index that a log reaches, and so far below 2⁶⁴ that none wraps around.
@@ -151,6 +152,15 @@ func (f *fence) mayElect(lastIndex uint64) error {
 		return errShortLog
 	}
 	return nil
+}
+
+// mayStand checks whether this node may ask for votes. As leader, a node that is waiting to rewind would send its false
+// entries to members that have just dropped them, and those would send them back after its own rewind.
+func (f *fence) mayStand(lastIndex uint64) error {
+	if f.c.doubts.rewindPending.Load() {
+		return errRewindPending
+	}
+	return f.mayElect(lastIndex)
 }
 
 // candidateID returns the ID under which raft gets to see a candidate. Raft grants no vote to a non-voter of

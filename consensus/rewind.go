@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,6 +50,8 @@ type doubts struct {
 	mu        sync.Mutex
 	refusal   [2]uint64     // raft's term and the applied index when the leader was last refused
 	withdrawn *appliedEntry // announced instead of the newest entry
+
+	rewindPending atomic.Bool // the node is waiting to rewind, and f+1 members hold another history
 }
 
 // disagrees notes that this node's own history keeps it from taking what the leader sends.
@@ -215,6 +218,7 @@ func (c *Consensus) watchHistory() {
 			looks = 0
 		}
 		applied, keep = at.index, s.keep
+		c.doubts.rewindPending.Store(looks > 0 && s.conflicts > at.Epoch.F)
 		if err := c.doubt(looks, s.keep, to); err != nil {
 			c.fail(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -125,4 +126,54 @@ func TestSameHeadAtAnotherIndexIsRewound(t *testing.T) {
 		}
 		s.recovers(false)
 	})
+}
+
+// Two members hold a false entry without a command, in the latest term, so only they can win an election. The others
+// have applied a command in its place and keep it. The two rewind at different times, so if they took turns as
+// leader, each would send the entry back to the other.
+func TestNodeWaitingToRewindIsNotElected(t *testing.T) {
+	for _, size := range []struct{ members, keeping int }{{4, 2}, {7, 3}} {
+		t.Run(fmt.Sprint(size.members), func(t *testing.T) {
+			virtual(t, size.members, Settings{}, func(t *testing.T, c *cluster) {
+				s := newSiege(t, c)
+				s.sleep(time.Second / 2) // between two clocks
+				term := s.leader().term() + 1
+				s.honest, s.faulty = s.members[:size.keeping+2], s.members[size.members-1]
+				first, second := s.honest[size.keeping], s.honest[size.keeping+1]
+				for _, m := range s.members {
+					s.cut(m, true)
+				}
+				for _, m := range s.honest[:size.keeping] {
+					s.commit(m, term, &raft.Log{Data: []byte("kept")})
+				}
+				s.commit(first, term+1, &raft.Log{Type: raft.LogNoop})
+				index := first.settledIndex()
+				s.stop(s.members[len(s.honest):]...)
+				for _, m := range s.honest {
+					s.cut(m, false)
+				}
+				if err := first.rpc(s.faulty, &raft.TimeoutNowRequest{RPCHeader: s.faulty.header()}); err != nil {
+					t.Fatal(err)
+				}
+				s.eventually("the first member passes the false entry on", func() bool {
+					held, _ := second.termAt(index)
+					return held == term+1
+				})
+				s.sleep(3 * rewindEvery)
+
+				s.cut(first, true)
+				s.sleep(rewindLooks * rewindEvery / 2)
+				if second.raft.State() == raft.Leader {
+					t.Fatal("the second member was elected with the false entry")
+				}
+				s.cut(first, false)
+				s.mustPay("after the split", recoverWithin)
+				for _, m := range s.honest {
+					if !slices.Contains(m.app.texts(), "kept") {
+						t.Errorf("member %d lacks the command that Q−f members held", m.n)
+					}
+				}
+			})
+		})
+	}
 }
