@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -51,7 +52,8 @@ func (c *Consensus) maxMessage() uint64 {
 	return maxMessage
 }
 
-func (s *frameLimit) scan(b []byte) error {
+func (s *frameLimit) scan(b []byte) (failure error) {
+	defer bounded.Contain(&failure)
 	for len(b) > 0 && !s.raw.Load() {
 		n := uint64(1)
 		switch {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"golang.org/x/time/rate"
+
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // A gossip stream goes one way: frames of kind (1), length (2), body.
@@ -192,7 +194,8 @@ func (h *Host) serveGossip(l *link, s network.Stream) {
 	}
 }
 
-func (h *Host) readGossip(l *link, s network.Stream) error {
+func (h *Host) readGossip(l *link, s network.Stream) (failure error) {
+	defer bounded.Contain(&failure)
 	for {
 		// Over the rate we read on later. Nothing of an honest peer is dropped,
 		// and a flood stands in its own sender's window.

@@ -12,6 +12,8 @@ import (
 	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // RequestHandler answers a request. Its context ends when the asker gives up,
@@ -215,6 +217,7 @@ func writeMessage(w io.Writer, first byte, body []byte) error {
 }
 
 func (h *Host) readMessage(l *link, s network.Stream) (first byte, body []byte, err error) {
+	defer bounded.Contain(&err)
 	var header [messageHeaderSize]byte
 	if _, err := io.ReadFull(s, header[:]); err != nil {
 		return 0, nil, err

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // A session stream: the sender names its queue (16 bytes), then sends frames of
@@ -211,7 +213,8 @@ func (h *Host) sessionStream(l *link) error {
 	}
 }
 
-func readAcks(l *link, s network.Stream) error {
+func readAcks(l *link, s network.Stream) (failure error) {
+	defer bounded.Contain(&failure)
 	var b [ackSize]byte
 	for {
 		if _, err := io.ReadFull(s, b[:]); err != nil {
@@ -254,7 +257,8 @@ func (h *Host) serveSession(l *link, s network.Stream) {
 	}
 }
 
-func (h *Host) readSession(l *link, s network.Stream, handle func(ID, []byte)) error {
+func (h *Host) readSession(l *link, s network.Stream, handle func(ID, []byte)) (failure error) {
+	defer bounded.Contain(&failure)
 	r := bufio.NewReaderSize(s, 32<<10)
 	var name [queueNameSize]byte
 	if err := s.SetReadDeadline(time.Now().Add(openTimeout)); err != nil {

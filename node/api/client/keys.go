@@ -13,6 +13,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
@@ -230,7 +231,7 @@ func (c *Client) genesis(ctx context.Context, pin *Pin) (g pinnedGenesis, err er
 	if hash := hex.EncodeToString(sum[:]); pin != nil && (err != nil || hash != pin.Genesis) {
 		return g, &PinError{c.name, "genesis hash", pin.Genesis, hash}
 	}
-	if err := cbor.Unmarshal(raw, &g); err != nil {
+	if err := bounded.Decode(cbor.Unmarshal, raw, &g); err != nil {
 		return g, fmt.Errorf("decode the genesis: %w", err)
 	}
 	return g, nil
