@@ -203,6 +203,7 @@ func (c *Consensus) watchHistory() {
 			c.fence.commitOwn(c.Promise().Index)
 		}
 		if at.Rules < positionRules && c.unproven.Load() == 0 { // a false state can name any rules
+			c.doubts.rewindPending.Store(false)
 			continue
 		}
 		s, to := c.compareHistories(at), uint64(0)

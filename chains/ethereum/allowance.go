@@ -8,7 +8,7 @@ import (
 )
 
 // maxHeld limits the results that one task keeps in memory, such as a group of blocks with their logs and receipts.
-// Nothing shows that they are forged before all have arrived. It covers one block of 800 million gas, whatever fills it.
+// Nothing shows that they are forged before all have arrived. It covers the receipts of a block of 800 million gas.
 const maxHeld = 256 << 20
 
 var errHeld = fmt.Errorf("%w: its responses exceed the limit of %d MiB", chains.ErrTransport, maxHeld>>20)

@@ -2,6 +2,7 @@ package ethereum
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"testing"
 
@@ -72,5 +73,19 @@ func TestListThatIsCutAtAnyLengthHidesNoDeposit(t *testing.T) {
 		if !sees(t, c, in) {
 			t.Errorf("the deposit is missed at a limit of %d, after a list of %d", x.limit, x.longest)
 		}
+	}
+}
+
+// A chain node without an index of old transactions answers null. That is a missing receipt, not a hard fork.
+func TestANullReceiptIsMissing(t *testing.T) {
+	w := newWorld(t)
+	in := w.Deposit(t)
+	w.Mine(t, 1)
+	c, p := w.behind(t)
+	p.Always("eth_getBlockReceipts", rpcproxy.Error(-32003, "response too large"))
+	p.Always("eth_getTransactionReceipt", rpcproxy.Result(nil))
+	_, _, err := c.Watch(t.Context(), chains.View{Watched: chains.Watch(map[string]uint64{in.Address: 0})}, nil)
+	if !errors.Is(err, errNoReceipt) || errors.Is(err, chains.ErrBlockFormat) {
+		t.Errorf("got %v, want a missing receipt", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -161,5 +162,19 @@ func TestErrorsKeepLittleOfTheResponse(t *testing.T) {
 				t.Errorf("after status %d, the batch keeps a %T of %d bytes", status, err, len(err.Error()))
 			}
 		}
+	}
+}
+
+// Each refusal is kept with its message, and the allowance counts only results.
+func TestARefusalEndsTheRequestsForBytes(t *testing.T) {
+	c, p := newWorld(t).behind(t)
+	p.Always("eth_getBlockByNumber", edit(func(block map[string]any) {
+		block["transactions"] = slices.Repeat([]any{map[string]any{"hash": common.Hash{1}}}, 10*custodyBatch)
+	}))
+	// The chain node itself refuses this request.
+	p.Always("eth_getRawTransactionByBlockHashAndIndex", rpcproxy.Instead())
+	_, err := c.blocks(t.Context(), []uint64{1})
+	if calls := p.Calls("eth_getRawTransactionByBlockHashAndIndex"); err == nil || calls > custodyBatch {
+		t.Errorf("%v after %d calls", err, calls)
 	}
 }

@@ -60,7 +60,9 @@ func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View,
 			}
 		}
 		if j := slices.IndexFunc(wanted, func(nonce uint64) bool { return nonce < counts[i] && unread(nonce) }); j >= 0 {
-			o.MarkBlind(fmt.Errorf("%w: it has consumed nonce %d of %s", chains.ErrUndecodable, wanted[j], sender))
+			if o.Again == 0 { // Otherwise a rescan may still find the spend.
+				o.MarkBlind(fmt.Errorf("%w: it has consumed nonce %d of %s", chains.ErrUndecodable, wanted[j], sender))
+			}
 			return nil
 		}
 	}

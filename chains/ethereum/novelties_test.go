@@ -273,3 +273,77 @@ func TestWhatCannotBeVerifiedStopsTheFollower(t *testing.T) {
 		}
 	}
 }
+
+// A stranger's transaction of a new type precedes a payout in its block, and its receipt has a status for each call.
+func TestANovelReceiptDoesNotChangeThePayoutsFee(t *testing.T) {
+	f := newForked(t)
+	b := f.Batch(t)
+	first := func(change func([]byte) []byte) func([]byte) []byte {
+		done := false
+		return func(raw []byte) []byte {
+			if done {
+				return raw
+			}
+			done = true
+			return change(raw)
+		}
+	}
+	c := f.world.chain(t)
+	_, signed := chaintest.Signed(t, c, b.Anchor.Attempts[0], b.Key)
+	if err := c.Broadcast(t.Context(), signed.Bytes); err != nil {
+		t.Fatal(err)
+	}
+	f.in(t, form{first(nestedReceipt.tx), first(nestedReceipt.receipt)}, func() {
+		token := common.HexToAddress(f.fake)
+		f.send(t, f.faucet, f.sequence, &token, new(big.Int), call(t, f.usdt, 1)) // Its tip is higher.
+		f.Mine(t, 1)
+	})
+	f.Finalize(t)
+	fee := func(act rpcproxy.Act) string {
+		c, p := f.behind(t)
+		p.Always("eth_getBlockReceipts", act)
+		o, _ := catchUp(t, c, chains.View{Watched: chains.Watch(b.Addresses), Anchors: []chains.Anchor{b.Anchor}}, nil)
+		if len(o.Spends) != 1 || o.Spends[0].Outcome != ledger.OutcomePaid {
+			t.Fatalf("spends %+v", o.Spends)
+		}
+		return o.Spends[0].Fee.String()
+	}
+	want := fee(rpcproxy.Pass())
+	got := fee(rpcproxy.Change(func(text json.RawMessage) json.RawMessage {
+		if bytes.Count(text, []byte(`"status"`)) < 2 || !bytes.Contains(text, []byte(signed.TxID)) {
+			return text
+		}
+		return bytes.Replace(text, []byte(`"status":"0x1"`), []byte(`"status":["0x1","0x1"]`), 1)
+	}))
+	if got != want {
+		t.Errorf("the payout's fee is reported as %s wei, but it was %s", got, want)
+	}
+}
+
+// A member whose ledger lags reads a block before it knows the address that spends in it. The rescan must not skip that block.
+func TestAnUndecodableSpendOfALateAddressIsNoticed(t *testing.T) {
+	for name, shape := range map[string]form{"decodable": {bytes.Clone, bytes.Clone}, "undecodable": unknownType} {
+		f := newForked(t)
+		key, sender := f.party(t)
+		f.give(t, "", sender, ether)
+		f.Mine(t, 1)
+		f.in(t, shape, func() {
+			token := common.HexToAddress(f.usdt)
+			f.send(t, key, 0, &token, new(big.Int), call(t, f.fake, 0))
+			f.Mine(t, 1)
+		})
+		list := chains.Watch(nil)
+		list.Add(strangers(1)[0], 0)
+		v := chains.View{Watched: list, Sequence: func(string) (uint64, bool) { return 0, true }}
+		c := f.world.chain(t)
+		o, cur := catchUp(t, c, v, nil)
+		list.Add(sender, 0)
+		for range 4 {
+			f.Mine(t, 1)
+			o, cur = catchUp(t, c, v, cur)
+		}
+		if len(o.Spends) == 0 && o.Stuck == nil {
+			t.Errorf("%s: nonce 0 of a watched address is consumed, but the follower shows no spend and is not stuck", name)
+		}
+	}
+}

@@ -26,7 +26,7 @@ var errNoReceipt = fmt.Errorf("%w: it has no such receipt", chains.ErrBehind)
 // receipt is what a transaction did. It keeps its logs encoded, which takes a fifteenth of the JSON of an empty event.
 type receipt struct {
 	receiptFields
-	logs      []byte      // as an RLP list
+	logs      []byte      // as an RLP list; nil if the endpoint has no receipt
 	logCount  uint        // how many there are
 	transfers []types.Log // those in the form of an ERC-20 transfer, with their place in the receipt as the Index
 
@@ -37,7 +37,7 @@ type receipt struct {
 
 // receiptFields has Ethereum's fields, and those that the OP Stack adds. The receipts root does not cover the fees.
 type receiptFields struct {
-	Status, CumulativeGasUsed           hexutil.Uint64
+	Status, GasUsed, CumulativeGasUsed  hexutil.Uint64
 	LogsBloom                           types.Bloom
 	DepositNonce, DepositReceiptVersion *hexutil.Uint64
 
@@ -51,7 +51,9 @@ func (r *receipt) UnmarshalJSON(b []byte) (err error) {
 		receiptFields
 		Logs []*types.Log
 	}
-	*r = receipt{}
+	if *r = (receipt{}); string(b) == "null" {
+		return nil
+	}
 	if json.Unmarshal(b, &all) == nil {
 		r.receiptFields = all.receiptFields
 	} else if err := json.Unmarshal(b, &struct{ Logs *[]*types.Log }{&all.Logs}); err != nil {
@@ -231,7 +233,10 @@ func (b *block) matchRawReceipts(encoded, raw encodedList) bool {
 		if logs, ok := appendLogs(nil, raw[i][1:], 0); !ok || !bytes.Equal(logs, want) {
 			return false
 		}
-		encoded[i] = raw[i]
+		if encoded[i] = raw[i]; i+1 < len(b.txs) { // The sum up to this receipt is unknown.
+			next := b.txs[i+1].receipt
+			next.gasUsed = uint64(next.GasUsed)
+		}
 	}
 	return encoded.root() == b.full.ReceiptHash
 }

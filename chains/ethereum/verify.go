@@ -134,6 +134,7 @@ func (c *Chain) bodies(ctx context.Context, heights []uint64) ([]json.RawMessage
 
 // blocks returns the blocks of the best chain at some heights, without receipts.
 func (c *Chain) blocks(ctx context.Context, heights []uint64) ([]*block, error) {
+	ctx = c.rpc.allow(ctx, &c.whole, len(heights))
 	raw, err := c.bodies(ctx, heights)
 	if err != nil {
 		return nil, err
@@ -241,13 +242,18 @@ func (b *block) find(txid string) (transaction, bool) {
 	return transaction{}, false
 }
 
-// askAll makes calls that must all succeed.
+// askAll makes calls that must all succeed, and ends with the first request in which one fails.
 func (c *Chain) askAll(ctx context.Context, batch []rpc.BatchElem) error {
-	err := c.rpc.ask(ctx, &c.state, batch)
-	for _, q := range batch {
-		err = cmp.Or(err, q.Error)
+	for part := range slices.Chunk(batch, custodyBatch) {
+		err := c.rpc.ask(ctx, &c.state, part)
+		for _, q := range part {
+			err = cmp.Or(err, q.Error)
+		}
+		if err != nil {
+			return transport(err)
+		}
 	}
-	return transport(err)
+	return nil
 }
 
 // maxFields is far above the number of fields of any known type. A field of one byte takes 25 in memory.

@@ -36,7 +36,7 @@ func (c *Chain) showsCurrent(ctx context.Context, v chains.View, o chains.Observ
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	for _, s := range steps {
-		spent, err := s.recent(ctx)
+		spent, err := s.recent(ctx, s.pays)
 		if err != nil {
 			return false // The next step tries again.
 		}

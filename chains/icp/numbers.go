@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ type recent struct {
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	defer endpoint.Contain(&err)
 	keys := make([]string, len(resources))
-	sequences := map[uint64]bool{}
+	sequences, senders := map[uint64]bool{}, map[string]bool{}
 	for i, name := range resources {
 		sender, n, _ := strings.Cut(name, ":")
 		from, err := address.ParseICPAccount(sender)
@@ -40,7 +41,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		if err != nil || notNumber != nil || ledger.NumberedAnchor(sender, number) != name {
 			return nil, fmt.Errorf("check payout numbers on %s: invalid resource %.80q", c.name, name)
 		}
-		keys[i], sequences[ledger.SequenceOf(number)] = paidBy(from.ID, number), true
+		keys[i], sequences[ledger.SequenceOf(number)], senders[from.ID] = paidBy(from.ID, number), true, true
 	}
 	delete(sequences, 0)
 	canisters := slices.Sorted(maps.Keys(c.assets))
@@ -54,7 +55,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		b := c.book([]byte(canister))
 		b.isolated = alone && !b.native
 		soon, cancel := b.bound(ctx)
-		spent, err := b.recent(soon)
+		spent, err := b.recent(soon, senders)
 		cancel()
 		if !alone && (errors.Is(err, errStopped) && !b.native || b.concernsOnlyToken(ctx, err)) {
 			continue
@@ -77,7 +78,8 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 }
 
 // recent returns the numbers used in the last blocks. It reads only the blocks added since the previous call.
-func (b *book) recent(ctx context.Context) (map[string]uint64, error) {
+// It fails if an undecoded block names one of the senders.
+func (b *book) recent(ctx context.Context, senders map[string]bool) (map[string]uint64, error) {
 	b.c.mu.Lock()
 	known := b.c.recent[string(b.id)]
 	b.c.mu.Unlock()
@@ -91,6 +93,8 @@ func (b *book) recent(ctx context.Context) (map[string]uint64, error) {
 			spent[k] = height
 		}
 	}
+	var unknown error
+	complete := true
 	err = b.back(ctx, t, func(k block) bool {
 		if k.hash == known.tip.hash || k.height+recentBlocks < t.length {
 			return true
@@ -98,10 +102,14 @@ func (b *book) recent(ctx context.Context) (map[string]uint64, error) {
 		if k.from != "" {
 			spent[paidBy(k.from, k.number)] = k.height
 		}
-		return false
+		complete, unknown = complete && len(k.undecoded) == 0, k.checkDecoded(func(id string) bool { return senders[id] })
+		return unknown != nil
 	})
-	if err != nil {
+	if err = cmp.Or(err, unknown); err != nil {
 		return nil, err
+	}
+	if !complete { // The next call may ask about other senders.
+		return spent, nil
 	}
 	b.c.mu.Lock()
 	b.c.recent[string(b.id)] = recent{t, spent}

@@ -98,8 +98,9 @@ func (s *State) walk(ctx context.Context, w Want, src Source, lim Limits, r *Res
 		if ours := s.Hash(r.Upto - 1); ours != "" {
 			r.Hash = ours
 		}
-		if parent, ok := w.scope.skips(r.Upto-1, r.Hash); ok {
-			r.Upto, r.Hash = r.Upto-1, parent
+		if f, ok := w.scope.skips(r.Upto-1, r.Hash); ok {
+			s.add(f)
+			r.Upto, r.Hash = r.Upto-1, f.Parent
 			continue
 		}
 		n := w.scope.chunk(r.Upto-1, min(*left, lim.Chunk, r.Upto-r.First))

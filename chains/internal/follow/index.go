@@ -15,6 +15,9 @@ import (
 // parties each, in two thirds of that.
 const maxParties = 8 << 20
 
+// unknownParty is the key that marks an Opaque block. It sorts first.
+const unknownParty = 0
+
 // Party identifies something that a block pays or spends from: an address, or an output (see Spent).
 type Party [20]byte
 
@@ -63,6 +66,9 @@ func (x *Index) add(f Found) {
 	keys := make([]uint64, len(f.Parties))
 	for i, p := range f.Parties {
 		keys[i] = p.key()
+	}
+	if f.Opaque {
+		keys = append(keys, unknownParty)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -33,16 +33,16 @@ func (s *State) scope(v chains.View, x *Index, since uint64) *scope {
 	return sc
 }
 
-// skips reports whether a block is known to have nothing in the scope, and if so returns its parent.
-func (sc *scope) skips(height uint64, hash string) (parent string, ok bool) {
+// skips reports whether a block is known to have nothing in the scope, and if so returns what the index knows of it.
+func (sc *scope) skips(height uint64, hash string) (_ Found, ok bool) {
 	if sc == nil {
-		return "", false
+		return Found{}, false
 	}
 	b, ok := sc.index.at(height)
 	if !ok || b.Hash != hash || slices.ContainsFunc(b.Parties, func(key uint64) bool { return sc.keys[key] }) {
-		return "", false
+		return Found{}, false
 	}
-	return b.Parent, true
+	return Found{Parent: b.Parent, Opaque: len(b.Parties) > 0 && b.Parties[0] == unknownParty}, true
 }
 
 // chunk returns how many blocks to read from a height downward, at most limit. It ends above the next
