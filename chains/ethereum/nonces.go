@@ -2,6 +2,7 @@ package ethereum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,14 +20,18 @@ import (
 // It compares them at its newest block, and not before and after the transaction's. A chain node keeps the state of only
 // the last blocks, so a member that was offline for an hour could otherwise never pass the transaction.
 
-// stepNonces is how many deposit addresses a step checks. After a hard fork, nearly every block begins a new round.
-const stepNonces = 100
+// stepNonces is how many deposit addresses a step checks, at most. After a hard fork, the rounds never end.
+const stepNonces = 25
 
-// checkNonces continues the round through all watched addresses that an opaque block has begun. Each step checks the
-// vaults and the senders of open batches. If a nonce is unexplained, it marks the view, and the round stays at that address.
-func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View, o *chains.Observations) error {
-	if s.Unchecked == 0 || v.Watched == nil {
-		return nil
+// checkNonces continues the round through all watched addresses that an opaque block calls for. Each step also checks the
+// vaults and the senders of open batches. If that fails, the view is stuck and the round stays where it is.
+func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View, o *chains.Observations) {
+	if s.Unchecked == 0 && !s.Opaque || v.Watched == nil {
+		return
+	}
+	left, again := s.Unchecked, s.Opaque
+	if left == 0 {
+		left, again = v.Watched.Registered(), false
 	}
 	senders, anchors := slices.Clone(v.Vaults), map[string][]uint64{}
 	for _, a := range v.Anchors {
@@ -34,42 +39,45 @@ func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View,
 			senders, anchors[sender] = append(senders, sender), append(anchors[sender], nonce)
 		}
 	}
-	all := v.Watched.Registered()
-	left, next := min(s.Unchecked, all), s.NextUnchecked
-	for limit := len(senders) + stepNonces; left > 0 && len(senders) < limit; left, next = left-1, (next+1)%all {
-		senders = append(senders, follow.Numbers(v.Watched, next, next+1)...)
+	for limit := len(senders) + min(stepNonces, int(c.state.size())); left > 0 && len(senders) < limit; left-- {
+		senders = append(senders, follow.Numbers(v.Watched, left-1, left)...)
 	}
 	// Somebody else may hold a retired key, and must not be able to stop the chain with it.
 	senders = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(senders))), v.IsRetired)
 	counts, err := c.nonces(ctx, senders, o.Head.Hash)
 	if err != nil {
-		return fmt.Errorf("nonces: %w", err)
+		o.Stuck = errors.Join(o.Stuck, fmt.Errorf("nonces: %w", err))
+		return
 	}
 	for i, sender := range senders {
-		unread := func(nonce uint64) bool {
-			_, read := s.Spends[ledger.NonceAnchor(c.name, sender, nonce)]
-			return !read
-		}
-		wanted := anchors[sender]
-		if v.Sequence != nil {
-			if nonce, ours := v.Sequence(sender); ours {
-				for !unread(nonce) {
-					nonce++
-				}
-				wanted = append(wanted, nonce)
-			}
-		}
-		if j := slices.IndexFunc(wanted, func(nonce uint64) bool { return nonce < counts[i] && unread(nonce) }); j >= 0 {
+		if nonce, found := c.unreadNonce(s, v, sender, anchors[sender], counts[i]); found {
 			if o.Again == 0 { // Otherwise a rescan may still find the spend.
-				o.MarkBlind(fmt.Errorf("%w: it has consumed nonce %d of %s", chains.ErrUndecodable, wanted[j], sender))
+				o.MarkBlind(fmt.Errorf("%w: it has consumed nonce %d of %s", chains.ErrUndecodable, nonce, sender))
 			}
-			return nil
+			return
 		}
 	}
-	if s.Unchecked, s.NextUnchecked = left, next; left == 0 {
-		s.NextUnchecked = 0
+	s.Unchecked, s.Opaque = left, again
+}
+
+// unreadNonce returns a nonce below count whose spend the follower has not read, although it belongs to an open batch or
+// the ledger has not assigned it.
+func (c *Chain) unreadNonce(s *follow.State, v chains.View, sender string, open []uint64, count uint64) (nonce uint64, found bool) {
+	read := func(nonce uint64) bool {
+		_, ok := s.Spends[ledger.NonceAnchor(c.name, sender, nonce)]
+		return ok
 	}
-	return nil
+	if i := slices.IndexFunc(open, func(nonce uint64) bool { return nonce < count && !read(nonce) }); i >= 0 {
+		return open[i], true
+	}
+	if v.Sequence == nil {
+		return 0, false
+	}
+	nonce, ours := v.Sequence(sender)
+	for read(nonce) {
+		nonce++
+	}
+	return nonce, ours && nonce < count
 }
 
 // nonces returns how many nonces some addresses have consumed after a block.
@@ -79,9 +87,7 @@ func (c *Chain) nonces(ctx context.Context, senders []string, hash string) ([]ui
 	for i, sender := range senders {
 		batch[i] = rpc.BatchElem{Method: "eth_getTransactionCount", Args: []any{sender, map[string]any{"blockHash": hash}}, Result: &answers[i]}
 	}
-	if err := c.askAll(ctx, batch); asRPC(err) { // Another server behind the endpoint has named the block.
-		return nil, fmt.Errorf("%w: %w", chains.ErrBehind, err)
-	} else if err != nil {
+	if err := c.askAll(ctx, batch); err != nil {
 		return nil, err
 	}
 	counts := make([]uint64, len(senders))

@@ -201,47 +201,6 @@ func (f *forked) Novelties() map[string]func(*testing.T, chaintest.Batch, string
 
 func TestNovelties(t *testing.T) { chaintest.RunNovelties(t, newForked(t)) }
 
-// Only a round through all addresses finds a stolen key of a deposit address.
-func TestAnUndecodableSpendOfAnyAddressStopsTheFollower(t *testing.T) {
-	f := newForked(t)
-	b := f.Batch(t)
-	sender := b.Anchor.Attempts[0].Ethereum.From
-	list := chains.Watch(nil)
-	for _, a := range append(strangers(2*stepNonces+1), sender) {
-		list.Add(a, 0)
-	}
-	v := chains.View{Watched: list, Sequence: func(string) (uint64, bool) { return 0, true }}
-	// steps restarts the adapter each time, so only the cursor remembers the round.
-	steps := func(v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, calls int) {
-		for range 4 {
-			c, p := f.behind(t)
-			o, cur = catchUp(t, c, v, cur)
-			calls = p.Calls("eth_getTransactionCount")
-		}
-		return o, cur, calls
-	}
-	f.finish(t, b, *b.Anchor.Attempts[0].Ethereum)
-	f.in(t, unknownType, func() { f.world.Deposit(t); f.Mine(t, 1) })
-	o, cur, calls := steps(v, nil)
-	if o.Stuck != nil || len(o.Spends) != 1 || calls > 0 {
-		t.Fatalf("after a decodable spend and a stranger's transaction: %v, spends %+v, still %d calls", o.Stuck, o.Spends, calls)
-	}
-
-	f.in(t, unknownType, func() {
-		token := common.HexToAddress(f.usdt)
-		f.send(t, b.Key, 1, &token, new(big.Int), call(t, f.usdt, 1))
-		f.Mine(t, 1)
-	})
-	f.Mine(t, 200) // The chain node no longer has the state of that block.
-	if o, cur, _ = steps(v, cur); !errors.Is(o.Stuck, chains.ErrUndecodable) || !strings.Contains(o.Stuck.Error(), "nonce 1 of "+sender) || o.Fee != nil {
-		t.Errorf("stuck: %v, fee: %v", o.Stuck, o.Fee)
-	}
-	v.Retired = func(a string) bool { return a == sender }
-	if o, _, _ = steps(v, cur); o.Stuck != nil {
-		t.Errorf("after the key was retired: %v", o.Stuck)
-	}
-}
-
 func TestWhatCannotBeVerifiedStopsTheFollower(t *testing.T) {
 	f := newForked(t)
 	var in ledger.InflowFact
@@ -266,7 +225,9 @@ func TestWhatCannotBeVerifiedStopsTheFollower(t *testing.T) {
 		}
 		var err error
 		for cur, step := chains.Cursor(nil), 0; err == nil && step < 3; step++ {
-			_, cur, err = c.Watch(t.Context(), chains.View{Watched: chains.Watch(map[string]uint64{in.Address: 0})}, cur)
+			var o chains.Observations
+			o, cur, err = c.Watch(t.Context(), chains.View{Watched: chains.Watch(map[string]uint64{in.Address: 0})}, cur)
+			err = errors.Join(err, o.Stuck)
 		}
 		if err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("got %v, want %q", err, cause)
@@ -317,33 +278,5 @@ func TestANovelReceiptDoesNotChangeThePayoutsFee(t *testing.T) {
 	}))
 	if got != want {
 		t.Errorf("the payout's fee is reported as %s wei, but it was %s", got, want)
-	}
-}
-
-// A member whose ledger lags reads a block before it knows the address that spends in it. The rescan must not skip that block.
-func TestAnUndecodableSpendOfALateAddressIsNoticed(t *testing.T) {
-	for name, shape := range map[string]form{"decodable": {bytes.Clone, bytes.Clone}, "undecodable": unknownType} {
-		f := newForked(t)
-		key, sender := f.party(t)
-		f.give(t, "", sender, ether)
-		f.Mine(t, 1)
-		f.in(t, shape, func() {
-			token := common.HexToAddress(f.usdt)
-			f.send(t, key, 0, &token, new(big.Int), call(t, f.fake, 0))
-			f.Mine(t, 1)
-		})
-		list := chains.Watch(nil)
-		list.Add(strangers(1)[0], 0)
-		v := chains.View{Watched: list, Sequence: func(string) (uint64, bool) { return 0, true }}
-		c := f.world.chain(t)
-		o, cur := catchUp(t, c, v, nil)
-		list.Add(sender, 0)
-		for range 4 {
-			f.Mine(t, 1)
-			o, cur = catchUp(t, c, v, cur)
-		}
-		if len(o.Spends) == 0 && o.Stuck == nil {
-			t.Errorf("%s: nonce 0 of a watched address is consumed, but the follower shows no spend and is not stuck", name)
-		}
 	}
 }

@@ -26,6 +26,7 @@ var errNoReceipt = fmt.Errorf("%w: it has no such receipt", chains.ErrBehind)
 // receipt is what a transaction did. It keeps its logs encoded, which takes a fifteenth of the JSON of an empty event.
 type receipt struct {
 	receiptFields
+	opFields
 	logs      []byte      // as an RLP list; nil if the endpoint has no receipt
 	logCount  uint        // how many there are
 	transfers []types.Log // those in the form of an ERC-20 transfer, with their place in the receipt as the Index
@@ -35,29 +36,36 @@ type receipt struct {
 	firstLog uint // the number of logs in earlier receipts
 }
 
-// receiptFields has Ethereum's fields, and those that the OP Stack adds. The receipts root does not cover the fees.
+// receiptFields are Ethereum's. The receipts root does not cover GasUsed or the price.
 type receiptFields struct {
-	Status, GasUsed, CumulativeGasUsed  hexutil.Uint64
-	LogsBloom                           types.Bloom
-	DepositNonce, DepositReceiptVersion *hexutil.Uint64
+	Status, GasUsed, CumulativeGasUsed hexutil.Uint64
+	LogsBloom                          types.Bloom
+	EffectiveGasPrice                  *hexutil.Big
+}
 
-	EffectiveGasPrice, L1Fee, OperatorFeeScalar, OperatorFeeConstant *hexutil.Big
+// opFields are those that the OP Stack adds. The receipts root does not cover the fees.
+type opFields struct {
+	DepositNonce, DepositReceiptVersion           *hexutil.Uint64
+	L1Fee, OperatorFeeScalar, OperatorFeeConstant *hexutil.Big
 }
 
 // UnmarshalJSON needs only the logs. A new transaction type may give the other fields another form, and
 // matchRawReceipts then verifies its receipt without them.
 func (r *receipt) UnmarshalJSON(b []byte) (err error) {
-	var all struct {
-		receiptFields
-		Logs []*types.Log
-	}
 	if *r = (receipt{}); string(b) == "null" {
 		return nil
 	}
+	var all struct {
+		receiptFields
+		opFields
+		Logs []*types.Log
+	}
 	if json.Unmarshal(b, &all) == nil {
-		r.receiptFields = all.receiptFields
+		r.receiptFields, r.opFields = all.receiptFields, all.opFields
 	} else if err := json.Unmarshal(b, &struct{ Logs *[]*types.Log }{&all.Logs}); err != nil {
 		return err
+	} else if json.Unmarshal(b, &all.receiptFields) == nil {
+		r.receiptFields = all.receiptFields
 	}
 	for place, l := range all.Logs {
 		if l == nil {

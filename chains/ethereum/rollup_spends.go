@@ -369,7 +369,11 @@ func (q *nonceSearch) takeExact(ctx context.Context, height, nonce uint64) error
 	// The nonces that led here may be of another branch or a lagging server, and a foreign spend halts payouts.
 	b, sender := q.last, common.HexToAddress(q.sender)
 	if !slices.ContainsFunc(b.txs, func(tx transaction) bool { return tx.mayConsume(sender, nonce) }) {
-		return fmt.Errorf("%w: nothing in block %d consumes nonce %d", chains.ErrEndpoint, height, nonce)
+		err := fmt.Errorf("%w: nothing in block %d consumes nonce %d", chains.ErrEndpoint, height, nonce)
+		if slices.ContainsFunc(b.txs, transaction.unknownType) {
+			err = fmt.Errorf("%w, or %w", err, chains.ErrUndecodable)
+		}
+		return err
 	}
 	q.s.Spends[q.resource(nonce)] = follow.Spend{Resource: q.resource(nonce), TxID: b.Hash, Payload: b.Hash, Height: height, Block: b.Hash}
 	return nil
@@ -378,6 +382,16 @@ func (q *nonceSearch) takeExact(ctx context.Context, height, nonce uint64) error
 // senderField is the position of the sender among the fields of each foreign type that raises its sender's nonce:
 // the OP Stack's deposit, and Arbitrum's unsigned, contract and retry transactions.
 var senderField = map[byte]int{opDepositType: 1, 0x65: 1, 0x66: 2, 0x68: 2}
+
+// senderless are the foreign types that raise no nonce: the OP Stack's refunds, and Arbitrum's deposits, submissions of
+// retryables and internal transactions.
+var senderless = []byte{0x7d, 0x64, 0x69, 0x6a}
+
+// unknownType reports whether the follower cannot tell which nonces a transaction consumes.
+func (tx transaction) unknownType() bool {
+	_, known := senderField[tx.raw[0]]
+	return !known && !slices.Contains(senderless, tx.raw[0]) && tx.decode() == nil
+}
 
 // mayConsume reports whether a transaction can consume a nonce without being signed with it: it is of a foreign type and
 // its verified bytes name the address as its sender, or it carries the address's authorization.

@@ -220,9 +220,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if err := c.observeBalances(ctx, s, v, &o, s.Asked); err != nil {
 			return o, nil, err
 		}
-		if err := c.checkNonces(ctx, s, v, &o); err != nil {
-			return o, nil, err
-		}
+		c.checkNonces(ctx, s, v, &o)
 	}
 	if w := c.word.Load(); w != nil {
 		o.MarkBlind(c.checkFinality(time.Now(), w.finalized()))

@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -151,7 +152,7 @@ func numberOf(memo []byte) uint64 {
 //
 // The type of each field must be checked as well as its value. A list has the same hash as a certain byte
 // string, so an endpoint could substitute one for the other and hide a payment. A block whose parties have another type
-// is therefore an error. If only other fields have, or if it has no parties, it is undecoded.
+// is therefore an error. If only other fields have, it has no move, and its accounts are undecoded.
 func valueBlock(v any, height uint64) (b block, err error) {
 	plain, err := wire.Block(v)
 	m, good := plain.(map[string]any)
@@ -176,12 +177,19 @@ func valueBlock(v any, height uint64) (b block, err error) {
 	if fee != nil && err == nil {
 		b.fee, err = fixed.FromBytes(fee.Bytes())
 	}
-	if err != nil || !good || b.from == "" && b.to == "" {
-		b.move, b.undecoded = move{}, appendAccounts(nil, m)
+	known := slices.Contains(knownOperations, cmp.Or(part[string](m, "btype", &good), part[string](tx, "op", &good)))
+	if err != nil || !good {
+		b.move, known = move{}, false
+	}
+	if !known {
+		b.undecoded = slices.DeleteFunc(appendAccounts(nil, m), func(id string) bool { return id == b.from || id == b.to })
 		slices.Sort(b.undecoded)
 	}
 	return b, nil
 }
+
+// knownOperations are the types of ICRC-1 and ICRC-2, and their older names. They move coins only between from and to.
+var knownOperations = []string{"1mint", "1burn", "1xfer", "2xfer", "2approve", "mint", "burn", "xfer", "approve"}
 
 // appendAccounts appends the identifiers of all accounts in a value, at any depth.
 func appendAccounts(ids []string, v any) []string {

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/internal/fuzztest"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // An endpoint can serve arbitrary bytes as a block.
@@ -26,4 +27,23 @@ func FuzzBlocks(f *testing.F) {
 			t.Error("a block without a hash")
 		}
 	})
+}
+
+func TestAnUnknownOperationWithAPartyIsSearched(t *testing.T) {
+	stranger, vault := []any{[]byte{1}}, []any{[]byte{2}}
+	ours := address.ICPAccountOf([]byte{2}, [32]byte{}).ID
+	for name, tx := range map[string]map[string]any{
+		"no party":        {"sender": stranger, "transfers": []any{map[string]any{"to": vault, "amt": uint64(7)}}},
+		"pays the vault":  {"from": stranger, "transfers": []any{map[string]any{"to": vault, "amt": uint64(7)}}},
+		"takes its coins": {"to": stranger, "sources": []any{map[string]any{"from": vault, "amt": uint64(7)}}},
+	} {
+		v, err := wire.DecodeOne(wire.Encode(wire.Value(map[string]any{"btype": "999batch", "phash": []byte{1}, "ts": uint64(1), "tx": tx})))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := valueBlock(v, 1)
+		if err == nil && b.to != ours && b.from != ours && b.checkDecoded(func(id string) bool { return id == ours }) == nil {
+			t.Errorf("%s: the block names our account, and is passed over", name)
+		}
+	}
 }

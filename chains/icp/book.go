@@ -38,7 +38,7 @@ type block struct {
 	time         uint64 // ns
 	move
 
-	// undecoded lists the accounts that a block names if its effect is unknown. It then has no move.
+	// undecoded lists the accounts on which the block may have an effect that its move does not describe.
 	undecoded []string
 }
 

@@ -18,7 +18,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/coffer-network/coffer/chains"
@@ -70,10 +69,10 @@ type State struct {
 	First  uint64  `cbor:"18,keyasint,omitempty"`
 	Search *Search `cbor:"19,keyasint,omitempty"`
 
-	// After an Opaque block, the nonces of Unchecked addresses remain to be compared with the spends, beginning with the
-	// number NextUnchecked (Ethereum).
-	Unchecked     uint64 `cbor:"20,keyasint,omitempty"`
-	NextUnchecked uint64 `cbor:"21,keyasint,omitempty"`
+	// A round compares the nonces of all addresses with the spends (Ethereum). The numbers below Unchecked are still to be
+	// compared, and Opaque means that a block has called for a further round.
+	Unchecked uint64 `cbor:"20,keyasint,omitempty"`
+	Opaque    bool   `cbor:"21,keyasint,omitempty"`
 
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
@@ -560,9 +559,7 @@ func read(ctx context.Context, w Want, src Source, x *Index, from, to uint64) ([
 
 // add enters what a block holds; twice is once.
 func (s *State) add(f Found) {
-	if f.Opaque {
-		s.Unchecked = math.MaxUint64
-	}
+	s.Opaque = s.Opaque || f.Opaque
 	for _, in := range f.Inflows {
 		s.Inflows[in.ID] = in
 	}

@@ -56,6 +56,7 @@ func (q *healthQueue) add(f Frame) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if _, known := q.latest[x.Account]; !known && len(q.latest) == maxHealthAccounts {
+		clear(q.latest) // The next connection begins with the current levels.
 		return fmt.Errorf("%w: %s reported the health of more accounts than were requested", errInvalidFrame, f.Node)
 	}
 	q.latest[x.Account] = x

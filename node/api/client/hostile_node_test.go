@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -51,5 +52,25 @@ func (*panicking) UnmarshalJSON([]byte) error { panic("a planted panic") }
 func TestAPanicOfADecoderIsTheNodesError(t *testing.T) {
 	if err := repeatingNode("{}").Get(t.Context(), "/", nil, new(panicking)); !errors.Is(err, bounded.ErrPanic) {
 		t.Error(err)
+	}
+}
+
+func TestInventedAccountsEndOnlyTheirNodesStream(t *testing.T) {
+	frame := func(i int) string { return fmt.Sprintf("event: health\ndata: {\"account\":\"%032x\"}\n\n", i) }
+	var flood strings.Builder
+	for i := range maxHealthAccounts + 1 {
+		flood.WriteString(frame(i + 2))
+	}
+	faulty, honest := repeatingNode(flood.String()), repeatingNode(frame(1))
+	faulty.name, honest.name = "faulty", "honest"
+	q := &healthQueue{changed: make(chan struct{}, 1), latest: map[string]HealthFrame{}}
+	err := Watch(t.Context(), []*Client{faulty, honest}, nil, 0, func(f Frame) error {
+		if err := q.add(f); err != nil || f.Node == "faulty" {
+			return err
+		}
+		return context.Canceled
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the hook ends: %v", err)
 	}
 }
