@@ -2,7 +2,6 @@ package ethereum
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -24,7 +23,7 @@ import (
 const stepNonces = 25
 
 // checkNonces continues the round through all watched addresses that an opaque block calls for. Each step also checks the
-// vaults and the senders of open batches. If that fails, the view is stuck and the round stays where it is.
+// vaults. If that fails, it marks the view, and the round stays where it is.
 func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View, o *chains.Observations) {
 	if s.Unchecked == 0 && !s.Opaque || v.Watched == nil {
 		return
@@ -33,12 +32,7 @@ func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View,
 	if left == 0 {
 		left, again = v.Watched.Registered(), false
 	}
-	senders, anchors := slices.Clone(v.Vaults), map[string][]uint64{}
-	for _, a := range v.Anchors {
-		if chain, sender, nonce, ok := parseResource(a.Name); ok && chain == c.name {
-			senders, anchors[sender] = append(senders, sender), append(anchors[sender], nonce)
-		}
-	}
+	senders := slices.Clone(v.Vaults)
 	for limit := len(senders) + min(stepNonces, int(c.state.size())); left > 0 && len(senders) < limit; left-- {
 		senders = append(senders, follow.Numbers(v.Watched, left-1, left)...)
 	}
@@ -46,11 +40,11 @@ func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View,
 	senders = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(senders))), v.IsRetired)
 	counts, err := c.nonces(ctx, senders, o.Head.Hash)
 	if err != nil {
-		o.Stuck = errors.Join(o.Stuck, fmt.Errorf("nonces: %w", err))
+		o.MarkBlind(fmt.Errorf("nonces: %w", err))
 		return
 	}
 	for i, sender := range senders {
-		if nonce, found := c.unreadNonce(s, v, sender, anchors[sender], counts[i]); found {
+		if nonce, found := c.unreadNonce(s, v, sender, counts[i]); found {
 			if o.Again == 0 { // Otherwise a rescan may still find the spend.
 				o.MarkBlind(fmt.Errorf("%w: it has consumed nonce %d of %s", chains.ErrUndecodable, nonce, sender))
 			}
@@ -62,13 +56,15 @@ func (c *Chain) checkNonces(ctx context.Context, s *follow.State, v chains.View,
 
 // unreadNonce returns a nonce below count whose spend the follower has not read, although it belongs to an open batch or
 // the ledger has not assigned it.
-func (c *Chain) unreadNonce(s *follow.State, v chains.View, sender string, open []uint64, count uint64) (nonce uint64, found bool) {
+func (c *Chain) unreadNonce(s *follow.State, v chains.View, sender string, count uint64) (nonce uint64, found bool) {
 	read := func(nonce uint64) bool {
 		_, ok := s.Spends[ledger.NonceAnchor(c.name, sender, nonce)]
 		return ok
 	}
-	if i := slices.IndexFunc(open, func(nonce uint64) bool { return nonce < count && !read(nonce) }); i >= 0 {
-		return open[i], true
+	for _, a := range v.Anchors {
+		if chain, from, nonce, ok := parseResource(a.Name); ok && chain == c.name && from == sender && nonce < count && !read(nonce) {
+			return nonce, true
+		}
 	}
 	if v.Sequence == nil {
 		return 0, false

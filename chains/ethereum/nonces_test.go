@@ -12,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
 )
@@ -121,29 +122,32 @@ func TestNewAddressesDoNotShortenARound(t *testing.T) {
 
 // The endpoint answers 15 calls for nonces in each step, and then reports its rate limit.
 func TestARoundProgressesUnderARateLimit(t *testing.T) {
-	f := newForked(t)
-	list := chains.Watch(nil)
-	for _, a := range strangers(150) {
-		list.Add(a, 0)
-	}
-	f.in(t, unknownType, func() { f.world.Deposit(t); f.Mine(t, 1) })
-	in := f.world.Deposit(t)
-	list.Add(in.Address, 0)
-	f.Mine(t, 1)
-	v := chains.View{Watched: list, Sequence: func(string) (uint64, bool) { return 0, true }}
-	c, p := f.behind(t)
-	var cur chains.Cursor
-	var err error
-	for range 30 {
-		p.Clear()
-		p.Next("eth_getTransactionCount", slices.Repeat([]rpcproxy.Act{rpcproxy.Pass()}, 15)...)
-		p.Always("eth_getTransactionCount", rpcproxy.Error(-32005, "rate limit exceeded"))
+	for _, sweeps := range []int{0, 16} {
+		f := newForked(t)
+		c, p := f.behind(t)
+		list := chains.Watch(nil)
+		v := chains.View{Watched: list, Sequence: func(string) (uint64, bool) { return 1, true }}
+		for i, a := range strangers(20) {
+			if list.Add(a, 0); i < sweeps {
+				v.Anchors = append(v.Anchors, chains.Anchor{Name: ledger.NonceAnchor(c.name, a, 0), Batch: uint64(i + 1)})
+			}
+		}
+		f.in(t, unknownType, func() { f.world.Deposit(t); f.Mine(t, 1) })
 		var o chains.Observations
-		if o, cur, err = c.Watch(t.Context(), v, cur); err == nil && len(o.Inflows) == 1 && o.Stuck == nil {
-			return
+		var cur chains.Cursor
+		var err error
+		complete := false
+		for step := 0; step < 30 && !complete; step++ {
+			p.Clear()
+			p.Next("eth_getTransactionCount", slices.Repeat([]rpcproxy.Act{rpcproxy.Pass()}, 15)...)
+			p.Always("eth_getTransactionCount", rpcproxy.Error(-32005, "rate limit exceeded"))
+			o, cur, err = c.Watch(t.Context(), v, cur)
+			complete = err == nil && o.Stuck == nil && o.Behind == 0
+		}
+		if !complete {
+			t.Errorf("with %d open sweeps, no view is complete 30 steps after a stranger's transaction: %v, %v", sweeps, err, o.Stuck)
 		}
 	}
-	t.Errorf("30 steps after a stranger's transaction, no complete view has the deposit: %v", err)
 }
 
 func TestARollupNamesAnUndecodableSpend(t *testing.T) {

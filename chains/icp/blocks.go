@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
@@ -82,6 +83,7 @@ const (
 )
 
 func encodedBlock(raw []byte) (b block, ok bool) {
+	raw = bytes.Clone(raw) // What is understood gets erased, and the rest is searched for accounts.
 	m, ok := parseMessage(raw)
 	if !ok || len(raw) == 0 {
 		return b, false
@@ -93,36 +95,30 @@ func encodedBlock(raw []byte) (b block, ok bool) {
 	if memo, has := tx[txICRC1Memo]; has {
 		inner, _ := parseMessage(memo.b)
 		b.number = numberOf(inner[1].b)
+		clear(memo.b)
 	}
-	known := false
 	for _, kind := range []protowire.Number{txBurn, txMint, txSend} {
 		if _, is := tx[kind]; !is {
 			continue
 		}
-		known = true
 		t := tx.in(kind)
 		b.from, b.to = identifier(t.in(moveFrom)[1].b), identifier(t.in(moveTo)[1].b)
 		b.amount = fixed.New(t.in(moveAmount)[1].n)
-		if kind != txSend {
-			continue
+		if kind == txSend {
+			b.fee = fixed.New(t.in(sendFee)[1].n)
+			if _, approves := t[sendApproval]; approves {
+				b.to, b.amount = "", fixed.Int{}
+			}
 		}
-		b.fee = fixed.New(t.in(sendFee)[1].n)
-		if _, approves := t[sendApproval]; approves {
-			b.to, b.amount = "", fixed.Int{}
-		}
+		clear(tx[kind].b)
+		break
 	}
-	if !known {
-		delete(tx, txICRC1Memo) // The sender chooses it.
-		for _, f := range tx {
-			b.undecoded = appendIdentifiers(b.undecoded, f.b)
-		}
-		slices.Sort(b.undecoded)
-	}
+	b.undecoded = identifiersIn(raw)
 	return b, true
 }
 
-// appendIdentifiers appends the account identifiers that occur anywhere in some bytes. It recognizes them by their checksum.
-func appendIdentifiers(ids []string, b []byte) []string {
+// identifiersIn returns the account identifiers that occur anywhere in some bytes. It recognizes them by their checksum.
+func identifiersIn(b []byte) (ids []string) {
 	for ; len(b) >= 32; b = b[1:] {
 		if binary.BigEndian.Uint32(b) == crc32.ChecksumIEEE(b[4:32]) {
 			ids = append(ids, identifier(b[:32]))

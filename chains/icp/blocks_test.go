@@ -1,8 +1,12 @@
 package icp
 
 import (
+	"encoding/hex"
+	"slices"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/internal/alloctest"
@@ -46,4 +50,38 @@ func TestAnUnknownOperationWithAPartyIsSearched(t *testing.T) {
 			t.Errorf("%s: the block names our account, and is passed over", name)
 		}
 	}
+}
+
+// A future block lists several payments in a repeated field. Only the first names our account.
+func TestEveryElementOfARepeatedFieldIsSearched(t *testing.T) {
+	nest := func(n protowire.Number, b []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, n, protowire.BytesType), b)
+	}
+	account := func(first byte) []byte {
+		hash := append([]byte{first}, make([]byte, 27)...)
+		return checksummed(t, hash)
+	}
+	ours := identifier(account(1))
+	pay := func(to byte) []byte {
+		return slices.Concat(nest(moveFrom, nest(1, account(9))), nest(moveTo, nest(1, account(to))), nest(moveAmount, []byte{8, 7}))
+	}
+	for name, tx := range map[string][]byte{
+		"new field, ours last":  slices.Concat(nest(9, pay(2)), nest(9, pay(1))),
+		"new field, ours first": slices.Concat(nest(9, pay(1)), nest(9, pay(2))),
+		"two transfers":         slices.Concat(nest(txSend, pay(1)), nest(txSend, pay(2))),
+		"transfer and a list":   slices.Concat(nest(txSend, pay(2)), nest(9, pay(1))),
+	} {
+		b, ok := encodedBlock(nest(blockTx, tx))
+		if ok && b.to != ours && b.checkDecoded(func(id string) bool { return id == ours }) == nil {
+			t.Errorf("%s: the block pays our account, and is passed over", name)
+		}
+	}
+}
+
+func checksummed(t *testing.T, hash []byte) []byte {
+	id, err := hex.DecodeString(identifier(hash))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
 }

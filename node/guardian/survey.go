@@ -104,6 +104,9 @@ func (s *survey) run(ctx context.Context) error {
 			s.problems = append(s.problems, fmt.Errorf("this guardian's %s node is behind the height that the members attested", s.chain))
 		}
 	}
+	if s.read && errors.Is(s.seen.Stuck, chains.ErrUndecodable) {
+		s.problems = append(s.problems, s.seen.Stuck)
+	}
 	if s.read && s.seen.Forked {
 		fork := fmt.Errorf("the chain %s reorganized beyond finality", s.chain)
 		s.problems = append(s.problems, fork)
