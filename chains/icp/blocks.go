@@ -110,7 +110,9 @@ func encodedBlock(raw []byte) (b block, ok bool) {
 				b.to, b.amount = "", fixed.Int{}
 			}
 		}
-		clear(tx[kind].b)
+		for n := protowire.Number(moveFrom); n <= sendByThem; n++ {
+			clear(t[n].b)
+		}
 		break
 	}
 	b.undecoded = identifiersIn(raw)

@@ -69,6 +69,7 @@ func TestEveryElementOfARepeatedFieldIsSearched(t *testing.T) {
 		"new field, ours last":  slices.Concat(nest(9, pay(2)), nest(9, pay(1))),
 		"new field, ours first": slices.Concat(nest(9, pay(1)), nest(9, pay(2))),
 		"two transfers":         slices.Concat(nest(txSend, pay(1)), nest(txSend, pay(2))),
+		"extended transfer":     nest(txSend, slices.Concat(pay(2), nest(7, pay(1)))),
 		"transfer and a list":   slices.Concat(nest(txSend, pay(2)), nest(9, pay(1))),
 	} {
 		b, ok := encodedBlock(nest(blockTx, tx))
