@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/ethereum/go-ethereum/rpc"
 
@@ -131,6 +132,10 @@ func (r *recordedBlock) GetRawTransactionByBlockHashAndIndex(_ string, i hexutil
 	case "0x6a": // an internal transaction of Arbitrum
 		fields = []any{number("chainId"), data("input")}
 	default:
+		text, _ := json.Marshal(tx)
+		if altered := new(types.Transaction); altered.UnmarshalJSON(text) == nil && altered.Hash().Hex() != tx["hash"] {
+			return altered.MarshalBinary()
+		}
 		return nil, errors.New("the adapter must encode this type itself")
 	}
 	list, err := rlp.EncodeToBytes(fields)

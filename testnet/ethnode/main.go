@@ -179,7 +179,7 @@ func newEthStack(cfg config) (*node.Node, *eth.Ethereum, error) {
 		return nil, nil, errors.Join(err, stack.Close())
 	}
 	if made != nil {
-		ec.Genesis.Config = made
+		ec.Genesis = nil // The stored one applies, because that of a later geth has other system contracts and forks.
 	}
 	backend, err := eth.New(stack, ec)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/eth"
 	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
 )
 
 func TestRefusesBadFlags(t *testing.T) {
@@ -29,7 +30,8 @@ func TestRefusesBadFlags(t *testing.T) {
 }
 
 // A chain keeps the forks that it was created with, and chains of release 0.1.0 lack Amsterdam. Without rulesOf,
-// Amsterdam would be active from the genesis, and geth would rewind the chain.
+// Amsterdam would be active from the genesis, and geth would rewind the chain. It also keeps its genesis, to which
+// each version of geth may add system contracts.
 func TestOldChainKeepsItsRules(t *testing.T) {
 	cfg := config{dataDir: t.TempDir(), port: 1, chainID: 1337}
 	for _, old := range []bool{true, false} {
@@ -43,6 +45,7 @@ func TestOldChainKeepsItsRules(t *testing.T) {
 		ec := ethConfig(cfg)
 		if old {
 			ec.Genesis.Config.AmsterdamTime = nil
+			delete(ec.Genesis.Alloc, params.ValidatorPQRegistrationAddress)
 		}
 		if _, err := eth.New(stack, ec); err != nil {
 			t.Fatal(err)
