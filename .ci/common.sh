@@ -50,7 +50,7 @@ need_litecoind() {
 long_tests() {
 	{
 		git grep -hp 'series\.LongTest(t' -- '*_test.go' ':!testnet/cluster' | sed -n 's/^func \(Test[^(]*\)(.*/\1/p'
-		printf '%s\n' TestWholeLedger TestGreedyUser TestUnluckyBorrower TestHistoryAddsUp TestPaymentsInHostileHistories 'TestCrashC[A-Za-z0-9_]*'
+		printf '%s\n' TestWholeLedger TestGreedyUser TestUnluckyBorrower TestPaymentsInHostileHistories 'TestCrashC[A-Za-z0-9_]*'
 	} | sort -u | paste -sd '|'
 }
 
