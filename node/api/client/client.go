@@ -359,8 +359,8 @@ func (c *Client) History(ctx context.Context, account, cursor string, limit int)
 	})
 }
 
-// maxListBytes limits the JSON of all pages of a list. A short page counts as leastPageBytes, so that a node cannot go on
-// for ever.
+// maxListBytes limits the JSON of all pages of a list. A short page counts as leastPageBytes, so that a node cannot send
+// pages indefinitely.
 const maxListBytes, leastPageBytes = 256 << 20, 32 << 10
 
 // pages reads a list of an account until it has so many entries, 0: all there are. add

@@ -156,7 +156,7 @@ func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels L
 // ErrNoAnswer: no node answered until the end.
 var ErrNoAnswer = errors.New("no node answered")
 
-// errInvalidFrame ends the stream of one node, and Watch goes on at the next.
+// errInvalidFrame ends the stream of one node, and Watch fails over to the next.
 var errInvalidFrame = errors.New("invalid frame")
 
 // wellFormed reports whether the frame's data has the type of its kind.
