@@ -28,6 +28,7 @@ var conversions = []conversion{
 		x.carryBondKeys()
 	}},
 	{to: 6, account: (*execution).resumeReturn},
+	{to: core.StablecoinRates.Since(), atOnce: (*execution).lowerStablecoinRates},
 }
 
 // Conversion is the progress of a walk over all accounts. The walk repairs what older rules could

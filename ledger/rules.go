@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"crypto/ed25519"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -42,6 +43,36 @@ type RulesChange struct {
 	To      uint64 `cbor:"4,keyasint"`
 	Off     bool   `cbor:"5,keyasint"`
 	Text    string `cbor:"6,keyasint"` // the public reason
+}
+
+// firstMigrationTarget is the first protocol version that a migration can reach. Earlier releases refuse to vote
+// for it, so no stored log changes its meaning.
+const firstMigrationTarget = 7
+
+// migrates reports whether an upgrade skips a version. No release operates under both of its versions, so ledger time
+// stands still before it. It therefore takes effect with its own log entry, and nothing that ends with ledger time or
+// needs a worker can delay it: a pending or canceled upgrade, a quarantine, a key generation or a resharing.
+func migrates(from, to uint64) bool { return to >= firstMigrationTarget && to > from+1 }
+
+func (c RulesChange) migrates() bool { return !c.Off && migrates(c.From, c.To) }
+
+// NeedsMigration reports whether this release can only replay the state, until the cluster migrates to NewestRules.
+// A release operates under its newest protocol version and the one before.
+func (s *State) NeedsMigration() bool { return migrates(s.Version, NewestRules) }
+
+// TryMigration migrates a copy of the state, converts all its accounts, and returns the first defect of the result.
+func (s *State) TryMigration() error {
+	x := dryRun(s)
+	x.s.NewRules, x.s.RulesSeen = &RulesWait{To: NewestRules}, NewestRules
+	x.renew()
+	for x.s.Converting != nil && len(x.panics) == 0 {
+		x.task("convert", (*execution).convertAccounts)
+	}
+	if len(x.panics) > 0 {
+		return errors.New(x.panics[0])
+	}
+	x.s.Accounts.rw.Fold()
+	return x.s.Check()
 }
 
 // RulesVote is a member's vote for a RulesChange. It expires quickly and is then signed again, because a
@@ -84,8 +115,8 @@ func (c RulesChange) Vote(key ed25519.PrivateKey, until uint64) RulesVote {
 
 // TakesVote reports whether v counts for c now.
 func (s *State) TakesVote(c RulesChange, v RulesVote) bool {
-	return s.Epoch().Has(v.Member) && !s.Quarantined(v.Member) && v.Until >= s.Millis && v.Until <= s.Millis+2*RulesVoteMillis &&
-		v.Until > s.RulesOff &&
+	return s.Epoch().Has(v.Member) && v.Until >= s.Millis && v.Until <= s.Millis+2*RulesVoteMillis &&
+		(c.migrates() || !s.Quarantined(v.Member) && v.Until > s.RulesOff) &&
 		v.Member.Verify(rulesDomain, c.signed(v.Until), v.Sig)
 }
 
@@ -97,7 +128,7 @@ func (s *State) MayChangeRules(c RulesChange) bool {
 	case c.Off:
 		return s.NewRules != nil && c.To == s.NewRules.To
 	}
-	return s.NewRules == nil && c.To > s.Version
+	return c.migrates() || s.NewRules == nil && c.To > s.Version
 }
 
 // Decides reports whether d is a valid decision to upgrade, or to cancel an upgrade.
@@ -201,7 +232,10 @@ func (x *execution) decideRules(d *RulesDecision) Code {
 // version. It reports whether it did.
 func (x *execution) renew() bool {
 	s := x.s
-	if s.NewRules == nil || s.Millis < s.NewRules.Due || s.Next != nil || s.Opening != nil {
+	if s.NewRules == nil {
+		return false
+	}
+	if waits := s.Millis < s.NewRules.Due || s.Next != nil || s.Opening != nil; waits && !migrates(s.Version, s.NewRules.To) {
 		return false
 	}
 	from := s.Version

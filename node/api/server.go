@@ -176,6 +176,7 @@ func (s *server) newAPI(cfg Config, title string, gate *admission.Gate) (*routeT
 	hc.Transformers = []huma.Transformer{s.stamp}
 	mux := newRouteTable(gate)
 	api := humago.New(mux, hc)
+	api.UseMiddleware(s.awaitMigration)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		p := s.problem(unknownPath, r.URL.Path)
 		for _, method := range []string{http.MethodGet, http.MethodPost} {

@@ -13,7 +13,7 @@ import "fmt"
 //	4  what release 691cf33 computes: the features below
 //	5  what release a5c0c91 computes: the features below
 //	6  what release 855e45a computes: the features below
-//	7  open until a release contains it
+//	7  the features below; open until a release contains it
 //
 // Code that changes any of these results must check a Feature with Has. An attempt keeps the version
 // that planned it until it is final, so code that decodes or settles it must not check the current
@@ -189,6 +189,12 @@ const (
 	SmallCoins Feature = 6
 	// Custodians lets anybody with enough collateral keep a coin of the Bitcoin pool under their own key.
 	Custodians Feature = 6
+)
+
+// The features of protocol version 7.
+const (
+	// StablecoinRates lowers a stablecoin's maximum borrow rate from 309% to 36%, if it has the old model's rate curve.
+	StablecoinRates Feature = 7
 )
 
 // Since returns the first protocol version that has the feature.
