@@ -148,7 +148,7 @@ func healthyNode() map[string]string {
 		`coffer_signer_refusals_total{check="collection"}`:          "+20",
 
 		`coffer_disk_free_bytes`: "4294967296", `coffer_disk_days_left`: "14", `coffer_log_sync_seconds`: "0.2",
-		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_backup_outdated`: "0", `coffer_votes_awaited`: "0", `coffer_preparams`: "1",
+		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_backup_outdated`: "0", `coffer_votes_awaited`: "0", `coffer_upgrade_wait_seconds`: "259200", `coffer_preparams`: "1",
 		`coffer_urgent_votes_awaited`: "0", `coffer_journal_witness`: "1", `coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
 		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1", `coffer_archive_missing_segments`: "0",
 	}
@@ -247,6 +247,7 @@ func alertCases() []alertCase {
 		{"DiskSlow", `coffer_log_sync_seconds`, "0.21"},
 		{"VoteAwaited", `coffer_votes_awaited`, "1"},
 		{"VoteAwaited", `coffer_urgent_votes_awaited`, "1"},
+		{"UpgradeWaiting", `coffer_upgrade_wait_seconds`, "259201"},
 		{"DrillOld", `coffer_drill_age_seconds`, "2592001"},
 		{"BackupOld", `coffer_backup_missing`, "1"},
 		{"BackupOld", `coffer_backup_outdated`, "1"},

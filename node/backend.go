@@ -118,6 +118,7 @@ func (n *backend) Status() api.NodeStatus {
 			"equivocations": s.Equivocated, "dir": n.cfg.Dir, "forked": s.Forked, "unproven": s.Unproven,
 		},
 	}
+	st.UpgradeWaiting, st.UpgradeExpected = n.rules.outlook(v)
 	st.Started, st.PriceSources = n.started, n.oracle.Sources()
 	st.SigningDelayedSince = n.sessions.DelayedSince()
 	st.Heard, st.Gone = n.heard(v, st.Now)
@@ -130,6 +131,8 @@ func (n *backend) Status() api.NodeStatus {
 	}
 	if !v.Epoch().Has(n.self) {
 		st.NotReady = append(st.NotReady, "this node is not a member: "+waitsForSeat(v, n.self))
+	} else if why := awaitsMigration(v); why != "" {
+		st.NotReady = append(st.NotReady, why)
 	}
 	if s.HasLeader {
 		st.Leader = n.name(s.Leader)

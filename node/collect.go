@@ -83,9 +83,10 @@ var (
 	descWanted   = desc("coffer_coverage_wanted_bps", "Minimum bond coverage that is required, in basis points. Absent if there is no minimum.", "kind")
 	descBond     = desc("coffer_bond_days_left", "Days until a member's external bonds stop counting as coverage.", "member")
 	descAhead    = desc("coffer_coverage_ahead_bps", "Theft cover in 14 days if no external bond is renewed, at the current supply and prices, in basis points.")
-	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians, and before protocol version 5.", "role")
+	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians.", "role")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
+	descUpgrade  = desc("coffer_upgrade_wait_seconds", "Seconds since this node first started its release, while the cluster has not decided on that release's protocol version. Otherwise 0.")
 	descUrgent   = desc("coffer_urgent_votes_awaited", "Proposals in coffer_votes_awaited that cannot wait a day, such as a halt, a lower cap, an eviction or a key rotation.")
 	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that a backup names and that would be a witness in a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
@@ -101,7 +102,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descHaltAll, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descUrgent, descWitness, descBackup, descOutdated, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descUrgent, descUpgrade, descWitness, descBackup, descOutdated, descFree, descDays, descSync, descArchive, descEquiv,
 	}, slices.Concat(escrowDescs, signerDescs)...) {
 		ch <- d
 	}
@@ -168,6 +169,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	votes, urgent := awaitedVotes(v, st.Member)
 	gauge(descAwaited, votes)
 	gauge(descUrgent, urgent)
+	gauge(descUpgrade, c.n.rules.undecidedFor(v).Seconds())
 	gauge(descLag, float64(st.Commit-min(v.Height, st.Commit)))
 	gauge(descCertLag, float64(v.Height-min(raft.Certified.Height, v.Height)))
 	gauge(descLeading, one(raft.Leading))
@@ -511,7 +513,7 @@ func guardianAges(v *ledger.State, gauge func(*prometheus.Desc, float64, ...stri
 		heartbeats = append(heartbeats, seen)
 	}
 	report := func(role string, millis []uint64, quorum uint64) {
-		if slices.Sort(millis); quorum > 0 && v.Has(ledger.GuardianHeartbeats) {
+		if slices.Sort(millis); quorum > 0 {
 			since := max(millis[len(millis)-int(quorum)], v.Genesis.Millis)
 			gauge(descWatched, float64(v.Millis-min(since, v.Millis))/1000, role)
 		}

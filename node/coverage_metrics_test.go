@@ -54,11 +54,7 @@ func TestGuardianAgeIsThatOfAQuorum(t *testing.T) {
 // wantGuardianAge has two guardians send heartbeats, the second with a snapshot that is a second old.
 func wantGuardianAge(t *testing.T, role string, guardians func(*ledger.Genesis), seconds float64) {
 	t.Helper()
-	c := apitest.NewWithKeys(t, guardians, func(g *ledger.Genesis) { g.Version = 4 })
-	if age := coverageGauge(c.View(), descWatched, role); age != absentGauge {
-		t.Errorf("under version 4, the age is %v", age)
-	}
-	c.Upgrade(5)
+	c := apitest.NewWithKeys(t, guardians)
 	v := c.View()
 	never := float64(v.Millis-v.Genesis.Millis) / 1000
 	for i, want := range []float64{never, seconds} {

@@ -31,6 +31,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/signing"
+	"github.com/coffer-network/coffer/node/internal/upgrade"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
@@ -162,7 +163,10 @@ func open(cfg config.Config, g ledger.Genesis, log *slog.Logger, unlock func() (
 		return nil, err
 	}
 	n.programs = programs{n.self, n.peers}
-	if n.rules, err = newRulesPoll(&n.member, n.key, n.keys, n.peers, n.programs, n.Submit); err != nil {
+	if n.rules, err = newRulesPoll(&n.member, rulesNeeds{
+		key: n.key, keys: n.keys, peers: n.peers, peer: n.upgradePeer, clock: time.Now, submit: n.Submit,
+		consensus: func() consensus.Status { return n.cons.Status() },
+	}); err != nil {
 		return nil, err
 	}
 	rules := func() ([]policy.Limit, *policy.Screening) { return n.settings.Config().Limits, n.settings.Screening() }
@@ -226,7 +230,7 @@ func open(cfg config.Config, g ledger.Genesis, log *slog.Logger, unlock func() (
 		Forwarder:   forwarder{n.peers}, Gossip: gossip{n.peers},
 		Promises: n.keys, Mark: datadir.RaftMarks{Keys: n.keys}, Room: n.room.admits,
 		Sign:       func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(n.key, a) },
-		MayApprove: n.approver.MayApprove, Arrived: n.app.arrived, Undone: n.app.undone,
+		MayApprove: n.mayApprove, Arrived: n.app.arrived, Undone: n.app.undone,
 		SignSlot:      func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(n.key, s) },
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
@@ -258,6 +262,7 @@ func open(cfg config.Config, g ledger.Genesis, log *slog.Logger, unlock func() (
 	hear(consensus.GossipComplaint, "complaint about the leader", cons.HandleComplaint)
 	hear(consensus.GossipAccount, "report of the leader's signed entries", cons.HandleAccount)
 	hear(signers.GossipKind, "report of its obstacles", func(from ledger.MemberID, body []byte) error { return n.board.Hear(n.View(), from, body) })
+	hear(upgrade.GossipKind, "readiness for an upgrade", func(from ledger.MemberID, body []byte) error { return n.rules.readiness.Hear(n.View(), from, body) })
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
 	n.peers.HandleGossip(observing.GossipHints, n.observer.HearHints)
 	metrics.WatchConsensus(n.reg, n.cons.Status)
@@ -311,52 +316,20 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run, n.logGenesisMismatch, n.reportObstacles}
-	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
-	loops["collect"] = signing.NewCollections(workerView{&n.member}, n.observer).Run
-	if _, ok := n.liar.(Saboteur); ok {
-		delete(loops, "broadcast")
-		delete(loops, "collect")
+	for _, task := range n.upkeep() {
+		n.wg.Go(func() { task(ctx) })
 	}
-	n.metrics.Begin(nil, slices.Collect(maps.Keys(loops)))
-	for name, loop := range loops {
-		work = append(work, func(ctx context.Context) { worker.Supervise(ctx, workerView{&n.member}, name, loop) })
-	}
-	if n.liar != nil {
-		n.log.Error("THIS NODE IS BYZANTINE: it lies and sends invalid messages as part of a test")
-		work = append(work, babble(n))
-	}
-	work = append(work,
-		func(ctx context.Context) {
-			n.settings.FollowListed(ctx, func(name string) {
-				n.wg.Go(func() {
-					n.settings.Restarting(ctx, "chain "+name, func(ctx context.Context) {
-						n.observer.Forget(name)
-						n.signer.ForgetFence(name)
-						n.observer.Follow(ctx, name)
-					})
-				})
-			})
-		},
-		func(ctx context.Context) { n.observer.Screen(ctx, n.settings.Screening) },
-		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
-		n.app.records.Run,
-		n.runJournal,
-		func(ctx context.Context) { fetchArchive(ctx, &n.member, n.peers) },
-		func(ctx context.Context) { n.observer.AnnounceHints(ctx, n.peers) },
-		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
-		func(ctx context.Context) {
-			n.settings.Restarting(ctx, "venues", func(ctx context.Context) { n.oracle.Run(ctx, n.settings.Config()) })
-		},
-		func(ctx context.Context) {
-			n.settings.Restarting(ctx, "alerts", func(ctx context.Context) { n.settings.Alerts().Run(ctx) })
+	for _, task := range n.workers() {
+		n.wg.Go(func() {
+			if n.awaitMigration(ctx) {
+				task(ctx)
+			}
 		})
-	for _, w := range work {
-		n.wg.Go(func() { w(ctx) })
 	}
 	streams, endStreams := context.WithCancel(ctx)
 	defer endStreams()
-	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, Contacts: n.cfg.Contacts, LogArchive: n.app.archive}))}
+	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, Contacts: n.cfg.Contacts, LogArchive: n.app.archive,
+		GuardianReport: n.rules.readiness.HearGuardian}))}
 	if n.operator != nil {
 		scraper, err := config.MetricsToken(n.cfg)
 		if err != nil { // a member is not to be missing for want of its metrics
@@ -389,6 +362,58 @@ func (n *Node) Run(ctx context.Context) error {
 	cancel()
 	n.wg.Wait()
 	return err
+}
+
+// upkeep returns the tasks that run under every protocol version.
+func (n *Node) upkeep() []func(context.Context) {
+	return []func(context.Context){
+		n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run, n.logGenesisMismatch, n.reportObstacles,
+		n.app.records.Run, n.runJournal,
+		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
+		func(ctx context.Context) { fetchArchive(ctx, &n.member, n.peers) },
+		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
+		func(ctx context.Context) {
+			n.settings.Restarting(ctx, "alerts", func(ctx context.Context) { n.settings.Alerts().Run(ctx) })
+		},
+	}
+}
+
+// workers returns the tasks that must wait for a migration.
+func (n *Node) workers() []func(context.Context) {
+	work := []func(context.Context){
+		n.keeper.Run,
+		func(ctx context.Context) {
+			n.settings.FollowListed(ctx, func(name string) {
+				n.wg.Go(func() {
+					n.settings.Restarting(ctx, "chain "+name, func(ctx context.Context) {
+						n.observer.Forget(name)
+						n.signer.ForgetFence(name)
+						n.observer.Follow(ctx, name)
+					})
+				})
+			})
+		},
+		func(ctx context.Context) { n.observer.Screen(ctx, n.settings.Screening) },
+		func(ctx context.Context) { n.observer.AnnounceHints(ctx, n.peers) },
+		func(ctx context.Context) {
+			n.settings.Restarting(ctx, "venues", func(ctx context.Context) { n.oracle.Run(ctx, n.settings.Config()) })
+		},
+	}
+	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
+	loops["collect"] = signing.NewCollections(workerView{&n.member}, n.observer).Run
+	if _, ok := n.liar.(Saboteur); ok {
+		delete(loops, "broadcast")
+		delete(loops, "collect")
+	}
+	n.metrics.Begin(nil, slices.Collect(maps.Keys(loops)))
+	for name, loop := range loops {
+		work = append(work, func(ctx context.Context) { worker.Supervise(ctx, workerView{&n.member}, name, loop) })
+	}
+	if n.liar != nil {
+		n.log.Error("THIS NODE IS BYZANTINE: it lies and sends invalid messages as part of a test")
+		work = append(work, babble(n))
+	}
+	return work
 }
 
 func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {

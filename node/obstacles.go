@@ -28,6 +28,9 @@ func (n *backend) obstacles() (all []client.Obstacle) {
 		}
 	}
 	v := n.View()
+	if add(signers.Ledger, "", awaitsMigration(v)); len(all) > 0 {
+		return all
+	}
 	if err := n.cons.Err(); err != nil {
 		add(signers.Ledger, "", err.Error())
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/upgrade"
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
@@ -111,6 +112,12 @@ func (ps programs) of(m ledger.MemberID) (Release, bool) {
 func (ps programs) know(m ledger.MemberID, rules uint64) bool {
 	r, ok := ps.of(m)
 	return ok && r.Rules >= rules
+}
+
+// upgradePeer describes a node for the decision on an upgrade.
+func (n *backend) upgradePeer(m ledger.MemberID) upgrade.Peer {
+	r, connected := n.programs.of(m)
+	return upgrade.Peer{Connected: connected, Rules: r.Rules, LastHeard: n.peers.LastHeard(p2p.ID(m))}
 }
 
 // all returns the releases of all nodes that receive the log.

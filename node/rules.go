@@ -11,9 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/upgrade"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -21,14 +23,15 @@ import (
 // Votes on a protocol version are collected by gossip and not in the log, because older releases must be able to
 // read the log until Q members have decided (ledger/rules.go).
 //
-// A node stores its operator's vote. It sends the vote, signed again every minute, while every node that receives
-// the log supports the new version. A node that holds Q votes submits them as one log entry.
+// A node votes for the newest version by itself: for a migration at once (migration.go), and otherwise when the cluster
+// is ready (package upgrade). An operator's vote is stored, and waits only until every node supports the version. A vote
+// is signed again every minute. A node that holds Q votes submits them as one log entry.
 
 const (
-	// gossipRules is the gossip kind of a rulesWord. Release 6dae4d2 drops it.
+	// gossipRules is the gossip kind of a rulesWord.
 	gossipRules byte = 16
 
-	rulesEvery     = 5 * time.Second
+	rulesEvery     = 2 * time.Second
 	rulesSignAgain = ledger.RulesVoteMillis / 2 // ms of ledger time
 	keptRulesYes   = "rules-yes"
 )
@@ -49,15 +52,25 @@ type rulesWord struct {
 // rulesPoll holds this node's state in a vote on the protocol version.
 type rulesPoll struct {
 	*member
-	key      ed25519.PrivateKey
-	keys     notes
-	peers    worker.Gossiper
-	programs programs
-	submit   func(ctx context.Context, command []byte) (api.Outcome, error)
+	rulesNeeds
+	readiness *upgrade.Readiness
+	migration migrationCheck // only checkMigration uses it
 
-	mu    sync.Mutex
-	yes   rulesYes                      // this node's operator's vote
-	words map[ledger.MemberID]rulesWord // the newest vote of each member
+	mu       sync.Mutex
+	yes      rulesYes                      // this node's operator's vote
+	words    map[ledger.MemberID]rulesWord // the newest vote of each member
+	obstacle string                        // the last result of the migration check
+}
+
+// rulesNeeds are the parts of a node that a rulesPoll uses.
+type rulesNeeds struct {
+	key       ed25519.PrivateKey
+	keys      notes
+	peers     worker.Gossiper
+	peer      func(ledger.MemberID) upgrade.Peer
+	clock     func() time.Time
+	consensus func() consensus.Status
+	submit    func(ctx context.Context, command []byte) (api.Outcome, error)
 }
 
 // notes is a store that survives a restart.
@@ -66,9 +79,13 @@ type notes interface {
 	Put(name string, value []byte) error
 }
 
-func newRulesPoll(m *member, key ed25519.PrivateKey, keys notes, peers worker.Gossiper, programs programs, submit func(context.Context, []byte) (api.Outcome, error)) (*rulesPoll, error) {
-	r := &rulesPoll{member: m, key: key, keys: keys, peers: peers, programs: programs, submit: submit, words: map[ledger.MemberID]rulesWord{}}
-	b, err := keys.Get(keptRulesYes)
+func newRulesPoll(m *member, needs rulesNeeds) (*rulesPoll, error) {
+	readiness, err := upgrade.Open(upgrade.Config{Self: m.self, Release: ThisRelease().agent(), Store: needs.keys, Peer: needs.peer, Clock: needs.clock})
+	if err != nil {
+		return nil, err
+	}
+	r := &rulesPoll{member: m, rulesNeeds: needs, readiness: readiness, words: map[ledger.MemberID]rulesWord{}, obstacle: "this node is starting"}
+	b, err := needs.keys.Get(keptRulesYes)
 	if err == nil && len(b) > 0 {
 		err = ledger.Unmarshal(b, &r.yes)
 	}
@@ -103,11 +120,14 @@ func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 	r.words[m] = w
 }
 
-// run periodically sends the operator's vote, and submits a change for which Q members have voted.
+// run periodically sends this member's vote, and submits a change for which Q members have voted.
 func (r *rulesPoll) run(ctx context.Context) {
 	tick := time.NewTicker(rulesEvery)
 	defer tick.Stop()
 	for worker.Wait(ctx, tick.C) {
+		if v := r.View(); v.NeedsMigration() && v.Epoch().Has(r.self) {
+			r.checkMigration(v)
+		}
 		r.say()
 		d := r.decision(r.View())
 		if d == nil {
@@ -119,28 +139,56 @@ func (r *rulesPoll) run(ctx context.Context) {
 	}
 }
 
-// say sends the operator's vote to the peers, if it is valid now.
+// checkMigration decides whether this node votes for the migration of v. It can take seconds.
+func (r *rulesPoll) checkMigration(v *ledger.State) {
+	obstacle := r.migration.obstacle(v, r.consensus())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if obstacle != r.obstacle {
+		r.log.Info(awaitsMigration(v), slog.String("state", cmp.Or(obstacle, "this node votes for the migration")))
+	}
+	r.obstacle = obstacle
+}
+
+// say tells the peers whether this member is ready for a new version, and sends its vote if it casts one now.
 func (r *rulesPoll) say() {
-	w, ok := r.vote(r.View())
-	if !ok {
+	v := r.View()
+	if v.Version == ledger.NewestRules || !v.Epoch().Has(r.self) {
 		return
 	}
-	if err := r.peers.Broadcast(gossipRules, ledger.Marshal(w)); err != nil {
-		r.log.Warn("cannot send the vote on the protocol version", slog.Any("err", err))
+	r.mu.Lock()
+	waived := r.yes.To == ledger.NewestRules && !r.yes.Off
+	r.mu.Unlock()
+	announcement, err := r.readiness.Announce(v, waived)
+	err = errors.Join(err, r.peers.Broadcast(upgrade.GossipKind, announcement))
+	if w, ok := r.vote(v); ok {
+		err = errors.Join(err, r.peers.Broadcast(gossipRules, ledger.Marshal(w)))
+	}
+	if err != nil {
+		r.log.Warn("cannot take part in the vote on the protocol version", slog.Any("err", err))
 	}
 }
 
-// vote returns this member's signed vote, and signs it again when half of its lifetime has passed. A vote for a new
-// version is withheld until all nodes support that version.
+// intent returns the vote that this member would cast, and whether it is due. The caller holds r.mu.
+func (r *rulesPoll) intent(v *ledger.State) (y rulesYes, due bool) {
+	automatic := rulesYes{To: ledger.NewestRules}
+	automatic.Text = automatic.defaultText()
+	switch {
+	case v.NeedsMigration(): // A stored vote for an older version would begin a notice that never ends.
+		return automatic, r.obstacle == ""
+	case v.MayChangeRules(r.yes.change(v)):
+		return r.yes, r.yes.Off || !r.readiness.Wait(v).Unsupported
+	}
+	return automatic, len(r.readiness.Wait(v).Reasons) == 0
+}
+
+// vote returns this member's signed vote if one is due, and signs it again when half of its lifetime has passed.
 func (r *rulesPoll) vote(v *ledger.State) (w rulesWord, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	y := r.yes
+	y, due := r.intent(v)
 	c := y.change(v)
-	if y.To == 0 || !v.Epoch().Has(r.self) || !v.MayChangeRules(c) {
-		return w, false
-	}
-	if !y.Off && len(r.unready(v, y.To)) > 0 {
+	if !due || !v.MayChangeRules(c) {
 		delete(r.words, r.self)
 		return w, false
 	}
@@ -163,9 +211,9 @@ func (y rulesYes) change(v *ledger.State) ledger.RulesChange {
 
 func (y rulesYes) defaultText() string {
 	if y.Off {
-		return fmt.Sprintf("rules version %d is called off", y.To)
+		return fmt.Sprintf("cancel the upgrade to protocol version %d", y.To)
 	}
-	return fmt.Sprintf("rules version %d", y.To)
+	return fmt.Sprintf("upgrade to protocol version %d", y.To)
 }
 
 // reasons returns the sorted reasons of the other members' valid votes for the same change. The caller holds r.mu.
@@ -185,7 +233,7 @@ func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	defer r.mu.Unlock()
 	votes := map[ledger.RulesChange][]ledger.RulesVote{}
 	for m, w := range r.words {
-		if !v.MayChangeRules(w.Change) || !v.TakesVote(w.Change, w.Vote) {
+		if w.Change.To != ledger.NewestRules || !v.MayChangeRules(w.Change) || !v.TakesVote(w.Change, w.Vote) {
 			delete(r.words, m)
 			continue
 		}
@@ -200,39 +248,35 @@ func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	return nil
 }
 
-// unready returns the nodes that receive the log and are not known to support protocol version to.
-func (r *rulesPoll) unready(v *ledger.State, to uint64) (out []client.Program) {
-	for _, p := range r.programs.all(v) {
-		if p.Rules < to {
-			out = append(out, p)
-		}
-	}
-	return out
-}
-
-// take records the operator's vote for or against a protocol version.
+// take records the operator's vote for or against a protocol version. Every vote against is also a hold, so that the
+// upgrade is not decided again automatically. A vote for it lifts this member's hold.
 func (r *rulesPoll) take(in client.RulesWord) error {
 	v := r.View()
-	r.mu.Lock()
-	y := r.yes
-	waiting := v.NewRules != nil && v.NewRules.To == in.To
+	switch {
+	case in.To > ledger.NewestRules:
+		return fmt.Errorf("this node's release supports protocol versions up to %d: install a release that supports version %d", ledger.NewestRules, in.To)
+	case v.NeedsMigration():
+		return fmt.Errorf("%s, which needs no vote and cannot be held: see coffer status", awaitsMigration(v))
+	case in.To <= v.Version:
+		return fmt.Errorf("protocol version %d is active, so a vote on version %d has no effect", v.Version, in.To)
+	case !v.Epoch().Has(r.self):
+		return errors.New("this node is not a member, and only members can vote")
+	}
 	next := rulesYes{To: in.To, Off: !in.Yes, Text: in.Text}
+	r.mu.Lock()
 	if reasons := r.reasons(v, next); len(reasons) > 0 { // As with other proposals, the earlier reason stands.
 		next.Text = reasons[0]
 	}
 	r.mu.Unlock()
 	next.Text = cmp.Or(next.Text, next.defaultText())
-	switch {
-	case in.To > ledger.NewestRules:
-		return fmt.Errorf("this node's release supports protocol versions up to %d: install a release that supports version %d", ledger.NewestRules, in.To)
-	case !v.Epoch().Has(r.self):
-		return errors.New("this node is not a member, and only members can vote")
-	case in.Yes && waiting:
-		return fmt.Errorf("protocol version %d has already been approved and takes effect at %s", in.To, time.UnixMilli(int64(v.NewRules.Due)).UTC().Format(time.RFC3339))
-	case !in.Yes && !waiting && y.To == in.To:
-		next = rulesYes{} // the operator withdraws their vote
+	switch decided := v.NewRules != nil; {
+	case decided == in.Yes: // There is nothing to decide, so this only withdraws the operator's earlier vote.
+		next = rulesYes{}
 	case !v.MayChangeRules(next.change(v)):
-		return fmt.Errorf("protocol version %d is active, %s", v.Version, waits(v))
+		return errors.New("the reason must be one line of at most 280 bytes")
+	}
+	if err := r.readiness.Hold(!in.Yes); err != nil {
+		return err
 	}
 	if err := r.setYes(next); err != nil {
 		return err
@@ -241,11 +285,34 @@ func (r *rulesPoll) take(in client.RulesWord) error {
 	return nil
 }
 
-func waits(v *ledger.State) string {
-	if v.NewRules == nil {
-		return "and no newer version has been approved"
+// outlook returns what an undecided upgrade is waiting for, and when it would take effect if nobody must act first.
+func (r *rulesPoll) outlook(v *ledger.State) (waiting []string, expected *time.Time) {
+	switch {
+	case v.Version == ledger.NewestRules || !v.Epoch().Has(r.self):
+		return nil, nil
+	case v.NeedsMigration():
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return []string{cmp.Or(r.obstacle, fmt.Sprintf("%d members must run this release: the cluster then migrates at once, without notice or rollback", v.Epoch().Q()))}, nil
+	case v.NewRules != nil:
+		return nil, nil
 	}
-	return fmt.Sprintf("and version %d has been approved", v.NewRules.To)
+	w := r.readiness.Wait(v)
+	if len(w.Reasons) == 0 {
+		w.Reasons = []string{fmt.Sprintf("%d members must cast their votes, as this node has", v.Epoch().Q())}
+	}
+	if w.Until.IsZero() {
+		return w.Reasons, nil
+	}
+	return w.Reasons, new(w.Until.Add(upgrade.Notice(v)).UTC().Truncate(time.Second))
+}
+
+// undecidedFor returns how long this node has run a release whose newest protocol version is not decided yet, or 0.
+func (r *rulesPoll) undecidedFor(v *ledger.State) time.Duration {
+	if v.Version == ledger.NewestRules || v.NewRules != nil && v.NewRules.To == ledger.NewestRules || !v.Epoch().Has(r.self) {
+		return 0
+	}
+	return r.clock().Sub(r.readiness.Started())
 }
 
 // said returns the votes that this node knows of, including its operator's while that is withheld.
@@ -258,7 +325,7 @@ func (r *rulesPoll) said(v *ledger.State) []client.RulesVote {
 			out = append(out, client.RulesVote{By: r.name(m), To: w.Change.To, Off: w.Change.Off, Text: w.Change.Text, Counts: true})
 		}
 	}
-	if y := r.yes; y.To != 0 && v.MayChangeRules(y.change(v)) && !slices.ContainsFunc(out, func(o client.RulesVote) bool { return o.By == r.cfg.Name }) {
+	if y := r.yes; !v.NeedsMigration() && v.MayChangeRules(y.change(v)) && !slices.ContainsFunc(out, func(o client.RulesVote) bool { return o.By == r.cfg.Name }) {
 		out = append(out, client.RulesVote{By: r.cfg.Name, To: y.To, Off: y.Off, Text: y.Text})
 	}
 	slices.SortFunc(out, func(a, b client.RulesVote) int { return cmp.Compare(a.By, b.By) })

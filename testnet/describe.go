@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/coffer-network/coffer/ledger"
 )
 
 // Describe says where everything is and what to try next.
@@ -59,18 +61,12 @@ To change a price, mine Bitcoin blocks or crash a node:
 	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)
 }
 
-// describeRules says how a network of an older release comes to the rules of this one.
-// Its operators decide, as in earnest: nothing here votes.
+// describeRules announces the upgrade of a network that the previous release has stored.
 func (n *Network) describeRules(w io.Writer) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	st, err := n.Nodes[0].Client.Status(ctx)
-	if err != nil || st.Rules.Decided != nil || st.Rules.Ready <= st.Rules.InForce {
-		return
+	if st, err := n.Nodes[0].Client.Status(ctx); err == nil && st.Rules.InForce < ledger.NewestRules {
+		fmt.Fprintf(w, "This network is about to upgrade from protocol version %d to %d, which older releases cannot run. To hold the upgrade:\n\n"+
+			"  coffer vote rules %[2]d --no --dir %s\n\n", st.Rules.InForce, ledger.NewestRules, n.NodeDir(0))
 	}
-	fmt.Fprintf(w, "This network uses protocol version %d. To activate version %d, which older releases cannot run, vote for it:\n\n", st.Rules.InForce, st.Rules.Ready)
-	for _, np := range n.Nodes {
-		fmt.Fprintf(w, "  coffer vote rules %d --dir %s/%s\n", st.Rules.Ready, n.Dir, np.Name)
-	}
-	fmt.Fprintln(w)
 }

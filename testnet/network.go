@@ -450,8 +450,12 @@ func (n *Network) StartNode(ctx context.Context, i int, as ...string) error {
 // becomeReady watches the nodes generate their keys, funds the vaults and waits until the ledger has prices, fee rates
 // and floats.
 func (n *Network) becomeReady(ctx context.Context) error {
+	err := n.until(ctx, "the replay and migration of the ledger", func(st *client.Status) bool { return st.Rules.InForce+1 >= ledger.NewestRules })
+	if err != nil {
+		return err
+	}
 	task := n.Progress.Begin("Generating primes for the key shares", host.Size{Expected: 20 * time.Second})
-	err := n.until(ctx, "the primes", func(st *client.Status) bool {
+	err = n.until(ctx, "the primes", func(st *client.Status) bool {
 		return st.Epoch > 0 || !strings.Contains(strings.Join(st.NotReady, " "), "pre-parameters")
 	})
 	task.End(err)

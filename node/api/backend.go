@@ -150,6 +150,9 @@ type NodeStatus struct {
 	// connections; RulesVotes are what members vote about new rules.
 	Programs   []client.Program
 	RulesVotes []client.RulesVote
+	// UpgradeWaiting and UpgradeExpected become client.Rules.Waiting and Expected.
+	UpgradeWaiting  []string
+	UpgradeExpected *time.Time
 	// Operator is shown on the operators' listener only: peers, disk, clock,
 	// configuration without secrets, chain endpoints.
 	Operator map[string]any

@@ -347,6 +347,12 @@ func (v view) rules(st NodeStatus) client.Rules {
 	if w := v.NewRules; w != nil {
 		out.Decided = &client.NewRules{Version: w.To, Text: w.Text, From: at(w.Due)}
 	}
+	out.Waiting, out.Expected = st.UpgradeWaiting, st.UpgradeExpected
+	for _, after := range v.PoolsAfterUpgrade() {
+		pool, _ := v.Pools.Get(after.Asset)
+		now := pool.Param
+		out.RateChanges = append(out.RateChanges, client.RateChange{Pool: after.Asset, FromBps: now.Base + now.S1 + now.S2, ToBps: after.Base + after.S1 + after.S2})
+	}
 	return out
 }
 

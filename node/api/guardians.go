@@ -13,12 +13,17 @@ func (s *server) heartbeats(api huma.API) {
 	huma.Register(api, huma.Operation{
 		OperationID: "post-guardian-heartbeat", Method: http.MethodPost, Path: "/v1/guardians/heartbeats",
 		Summary:      "Report that a guardian is watching",
-		Description:  "The call waits until this node has applied the heartbeat. It also succeeds if the ledger already has a recent one. It requires protocol version 5.",
+		Description:  "The call waits until this node has applied the heartbeat. It also succeeds if the ledger already has a recent one.",
 		MaxBodyBytes: maxBody, Errors: []int{400, 401, 403, 413, 503},
 	}, s.postHeartbeat)
 }
 
-func (s *server) postHeartbeat(ctx context.Context, in *struct{ Body client.Heartbeat }) (*reply[client.HeartbeatReceipt], error) {
+type heartbeatInput struct {
+	Protocol string `header:"Coffer-Protocol" maxLength:"160" doc:"The newest protocol version that the guardian supports, a space, and the watcher key's signature of it in hex. Nodes vote for a version only when a quorum of guardians has reported it."`
+	Body     client.Heartbeat
+}
+
+func (s *server) postHeartbeat(ctx context.Context, in *heartbeatInput) (*reply[client.HeartbeatReceipt], error) {
 	b, v := in.Body, s.view()
 	h := ledger.Heartbeat{
 		Guardian: b.Guardian, Watcher: b.Watcher, Delegation: b.Delegation[:], Millis: b.Millis, SnapshotMillis: b.SnapshotMillis, Signature: b.Signature[:],
@@ -26,8 +31,8 @@ func (s *server) postHeartbeat(ctx context.Context, in *struct{ Body client.Hear
 	if err := h.Root.UnmarshalText([]byte(b.Root)); err != nil {
 		return nil, s.problem(ledger.Malformed, "root: expected 64 hex digits")
 	}
-	if !v.Has(ledger.GuardianHeartbeats) {
-		return nil, s.rejection(ledger.NotAllowed, "%s", v.requires("a heartbeat", ledger.GuardianHeartbeats.Since()))
+	if in.Protocol != "" && s.guardianReport != nil {
+		s.guardianReport(v.State, h, in.Protocol)
 	}
 	code, err := s.relayHeartbeat(ctx, h)
 	if err != nil {
@@ -68,9 +73,9 @@ func (v view) guardianSeen(key string) client.GuardianSeen {
 	return client.GuardianSeen{Key: key, Seen: atOrNil(seen), Snapshot: atOrNil(snapshot)}
 }
 
-// guardianWatch returns nil if there are no guardians, or if the ledger records no heartbeats.
+// guardianWatch returns nil if there are no guardians.
 func (v view) guardianWatch(keys []string, quorum uint64, watching bool) *client.GuardianWatch {
-	if len(keys) == 0 || !v.Has(ledger.GuardianHeartbeats) {
+	if len(keys) == 0 {
 		return nil
 	}
 	out := &client.GuardianWatch{Watching: watching, Quorum: quorum}

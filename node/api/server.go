@@ -59,6 +59,8 @@ type Config struct {
 	LogArchive LogArchive
 	// Contacts are published with the list of members.
 	Contacts []client.Contact
+	// GuardianReport, if it is not nil, receives the unverified header Coffer-Protocol of each guardian's heartbeat.
+	GuardianReport func(v *ledger.State, h ledger.Heartbeat, header string)
 }
 
 type server struct {
@@ -69,6 +71,8 @@ type server struct {
 	posted  *posted
 
 	contacts []client.Contact
+
+	guardianReport func(*ledger.State, ledger.Heartbeat, string)
 
 	relaying chan struct{} // full while a guardian's signatures are on their way to the log
 
@@ -158,7 +162,7 @@ func newServer(b Backend, cfg Config) *server {
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
-		flights: map[ledger.Hash]*flight{}, relaying: make(chan struct{}, 1),
+		flights: map[ledger.Hash]*flight{}, relaying: make(chan struct{}, 1), guardianReport: cfg.GuardianReport,
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -24,10 +25,10 @@ func (g *Guardian) deliver(ctx context.Context, signed []ledger.Cosign) error {
 	for _, c := range signed {
 		messages = append(messages, map[string]any{"account": c.Account, "guardian": c.Guardian, "txid": c.TxID, "signatures": c.Signatures})
 	}
-	return g.postToAll(ctx, signaturesPath, "signatures", messages...)
+	return g.postToAll(ctx, signaturesPath, "signatures", nil, messages...)
 }
 
-func (g *Guardian) postToAll(ctx context.Context, path, what string, messages ...any) error {
+func (g *Guardian) postToAll(ctx context.Context, path, what string, header http.Header, messages ...any) error {
 	if len(messages) == 0 {
 		return nil
 	}
@@ -38,7 +39,7 @@ func (g *Guardian) postToAll(ctx context.Context, path, what string, messages ..
 	for i, server := range g.Nodes {
 		all.Go(func() {
 			for n, message := range messages {
-				if err := g.post(ctx, server, path, message); err == nil {
+				if err := g.post(ctx, server, path, header, message); err == nil {
 					errs[i] = nil
 				} else if n == 0 {
 					errs[i] = fmt.Errorf("%s: %w", secret.Host(server), secret.Hide(err))
@@ -52,7 +53,7 @@ func (g *Guardian) postToAll(ctx context.Context, path, what string, messages ..
 	return fmt.Errorf("no node has accepted the %s: %w", what, errors.Join(errs...))
 }
 
-func (g *Guardian) post(ctx context.Context, server, path string, message any) error {
+func (g *Guardian) post(ctx context.Context, server, path string, header http.Header, message any) error {
 	body, err := json.Marshal(message)
 	if err != nil {
 		return err
@@ -61,6 +62,7 @@ func (g *Guardian) post(ctx context.Context, server, path string, message any) e
 	if err != nil {
 		return err
 	}
+	maps.Copy(r.Header, header)
 	r.Header.Set("Content-Type", "application/json")
 	client := *g.http // A server must not direct a POST to another host, such as the guardian's own chain nodes.
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/upgrade"
 )
 
 const (
@@ -25,7 +27,7 @@ func (g *Guardian) heartbeat(ctx context.Context) (warning string) {
 	v := g.latest()
 	w, err := g.watcherKey(func(key string) bool { return g.serves(v, key) })
 	switch {
-	case !v.Has(ledger.GuardianHeartbeats):
+	case v.NeedsMigration():
 	case errors.Is(err, fs.ErrNotExist): // Anyone may watch without being a guardian.
 		if len(v.Params.Guardians) > 0 && !v.GuardiansWatching() {
 			return "too few guardians are watching: if you are one, copy " + watcherFile + " here from the directory of your key"
@@ -46,7 +48,8 @@ func (g *Guardian) serves(v *ledger.State, key string) bool {
 		g.cosigner != nil && g.cosigner.key == key && slices.Contains(v.Params.EscrowGuardians, key)
 }
 
-// sendHeartbeat sends a heartbeat unless the replayed state has a recent one, so a lost one is repeated.
+// sendHeartbeat sends a heartbeat unless the replayed state has a recent one, so a lost one is repeated. While an
+// upgrade is outstanding it always sends one, because the nodes wait for its header and keep that only in memory.
 func (g *Guardian) sendHeartbeat(ctx context.Context, v *ledger.State, w watcherKey) error {
 	k, _ := btcec.PrivKeyFromBytes(w.Secret)
 	h := ledger.Heartbeat{Guardian: w.Guardian, Watcher: publicKey(k), Delegation: w.Delegation, Millis: uint64(g.now().UnixMilli())}
@@ -54,7 +57,7 @@ func (g *Guardian) sendHeartbeat(ctx context.Context, v *ledger.State, w watcher
 		h.Root, h.SnapshotMillis = g.cert.Approval.Root, g.books.Millis
 	}
 	seen, snapshot := v.GuardianSeen(w.Guardian)
-	if every := uint64(heartbeatEvery.Milliseconds()); h.Millis < seen+every && h.SnapshotMillis < snapshot+every {
+	if every := uint64(heartbeatEvery.Milliseconds()); h.Millis < seen+every && h.SnapshotMillis < snapshot+every && v.Needs() == ledger.NewestRules {
 		return nil
 	}
 	digest := h.Digest(v.Cluster)
@@ -62,7 +65,13 @@ func (g *Guardian) sendHeartbeat(ctx context.Context, v *ledger.State, w watcher
 	if err != nil {
 		return err
 	}
-	return g.postToAll(ctx, heartbeatPath, "heartbeat", map[string]any{
+	digest = upgrade.ReportDigest(v.Cluster, h.Guardian, h.Millis, ledger.NewestRules)
+	report, err := schnorr.Sign(k, digest[:])
+	if err != nil {
+		return err
+	}
+	header := http.Header{upgrade.ReportHeader: {upgrade.FormatReport(ledger.NewestRules, report.Serialize())}}
+	return g.postToAll(ctx, heartbeatPath, "heartbeat", header, map[string]any{
 		"guardian": h.Guardian, "watcher": h.Watcher, "delegation": hex.EncodeToString(h.Delegation), "millis": h.Millis,
 		"root": h.Root, "snapshotMillis": h.SnapshotMillis, "signature": hex.EncodeToString(signature.Serialize()),
 	})

@@ -440,6 +440,13 @@ groups:
         annotations:
           summary: "An urgent proposal, such as a halt or a key rotation, awaits this member's vote."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
+      - alert: UpgradeWaiting
+        expr: coffer_upgrade_wait_seconds > 259200
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has not decided on this release's protocol version for three days, so it lacks that version's fixes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#upgradewaiting
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
         for: 1h

@@ -22,14 +22,14 @@ type Setting struct {
 
 // Proposal is what members vote on.
 type Proposal struct {
-	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,debit,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, debit, rekey and treasury require protocol version 4."`
+	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,debit,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury."`
 	Text    string    `json:"text" doc:"The public reason for the proposal. If a pending proposal differs only in its reason, and does not pay or book an amount, the vote counts for that one." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster."`
 	Flag    string    `json:"flag,omitempty" doc:"For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt."`
 	Halt    string    `json:"halt,omitempty" doc:"For lifting a halt, the cause of the halt. For waive, the member whose penalty is waived."`
 
-	Batch   uint64 `json:"batch,omitempty" doc:"For leave-hold and cancel, the batch number. From protocol version 4 on, leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow."`
+	Batch   uint64 `json:"batch,omitempty" doc:"For leave-hold and cancel, the batch number. leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow."`
 	Outflow uint64 `json:"outflow,omitempty" doc:"For leave-hold, one payout of the batch. 0 means all of them. Without a batch, the queued payout."`
 	Outcome string `json:"outcome,omitempty" doc:"For leave-hold: paid, refund, requeue or resume. For cancel: refund or requeue."`
 	Body    uint64 `json:"body,omitempty" doc:"For leave-hold with the outcome paid, which of the batch's planned transactions made the payout."`
@@ -103,7 +103,7 @@ type Ballot struct {
 	ObjectedBps uint64     `json:"objectedBps" doc:"The share of deposits whose owners have vetoed the proposal with an Object request, in basis points. A share above 50% stops the proposal."`
 	ObjectUntil *time.Time `json:"objectUntil,omitempty" doc:"The time until which depositors can veto the proposal. Absent if they cannot."`
 
-	Tally *Tally `json:"tally,omitempty" doc:"The votes that count. Absent before release 0.5.0."`
+	Tally *Tally `json:"tally,omitempty" doc:"The votes that count."`
 
 	TheftCover *CoverChange `json:"theftCover,omitempty" doc:"For a change of the guardians or members, the theft cover that would follow it."`
 }
@@ -112,7 +112,7 @@ type Ballot struct {
 type Tally struct {
 	Yes      int  `json:"yes" doc:"The number of yes votes that count."`
 	No       int  `json:"no" doc:"The number of no votes that count."`
-	ToCancel int  `json:"toCancel,omitempty" doc:"The number of no votes that cancel the proposal, even after it has passed. Absent before protocol version 5."`
+	ToCancel int  `json:"toCancel,omitempty" doc:"The number of no votes that cancel the proposal, even after it has passed."`
 	Twice    bool `json:"twice,omitempty" doc:"True if the proposal must pass two votes."`
 }
 
@@ -160,7 +160,7 @@ type Decided struct {
 	Proposal Proposal  `json:"proposal"`
 	By       string    `json:"by" doc:"The member that submitted the proposal."`
 	Time     time.Time `json:"time" doc:"The ledger time at which the proposal ended."`
-	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed,cancelled,superseded" doc:"How the proposal ended. From protocol version 5 on, members can cancel it, and a later proposal can supersede its steps."`
+	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed,cancelled,superseded" doc:"How the proposal ended. Members can cancel it, and a later proposal can supersede its steps."`
 	Code     string    `json:"code,omitempty" doc:"For the state refused, the code that says why."`
 }
 
@@ -214,7 +214,7 @@ type VoteOutcome struct {
 	Decided  *Decided `json:"decided,omitempty" doc:"The proposal, if it has ended."`
 	Quorum   int      `json:"quorum,omitempty" doc:"For a proposal that was carried out, refused or cancelled, the number of votes that this took."`
 	Overlaps []string `json:"overlaps,omitempty" doc:"The hashes of other pending proposals that have the same effect, or set one of the same parameters."`
-	UndoneBy []string `json:"undoneBy,omitempty" doc:"Those of the overlaps that have passed earlier and take effect later, so that they overwrite a value of this proposal. That happens only before protocol version 6."`
+	UndoneBy []string `json:"undoneBy,omitempty" doc:"Always absent, because the proposal that passes last has the last word."`
 
 	Preview *ChangesPreview `json:"preview,omitempty" doc:"For a yes to a change of parameters, its effect on the state before the vote."`
 }
@@ -372,6 +372,17 @@ type Rules struct {
 	Decided  *NewRules   `json:"decided,omitempty" doc:"A protocol version that has been approved but is not active yet."`
 	Votes    []RulesVote `json:"votes" doc:"The votes that currently count, and this node's own vote."`
 	Programs []Program   `json:"programs" doc:"The software that each node receiving the log runs."`
+
+	Waiting     []string     `json:"waiting,omitempty" doc:"What the upgrade to this node's newest protocol version is waiting for. Absent once it is decided."`
+	Expected    *time.Time   `json:"expected,omitempty" doc:"When an undecided upgrade is expected to take effect. Absent if somebody must act first."`
+	RateChanges []RateChange `json:"rateChanges,omitempty" doc:"The maximum borrow rates that the upgrade lowers."`
+}
+
+// RateChange is a change of a pool's maximum borrow rate that comes with a protocol version.
+type RateChange struct {
+	Pool    string `json:"pool" doc:"The pool's ID."`
+	FromBps uint64 `json:"fromBps" doc:"The borrow rate at full utilization today, in basis points."`
+	ToBps   uint64 `json:"toBps" doc:"The borrow rate at full utilization after the upgrade, in basis points."`
 }
 
 // NewRules is a protocol version that has been decided but is not in effect yet.
@@ -401,7 +412,7 @@ type Program struct {
 // RulesWord is an operator's vote on a new protocol version.
 type RulesWord struct {
 	To   uint64 `json:"to" minimum:"1"`
-	Yes  bool   `json:"yes" doc:"False withdraws a yes vote, or votes to cancel an upgrade that is not active yet."`
+	Yes  bool   `json:"yes" doc:"True votes now and lifts this member's hold. False holds the automatic upgrade, and votes to cancel one that is decided but not active yet."`
 	Text string `json:"text,omitempty" maxLength:"280" doc:"The public reason for the vote. If it is empty, the reason of the earlier voters is used."`
 }
 

@@ -87,8 +87,7 @@ func newVoteSocialiseCmd() *cobra.Command {
 		Use: "socialise POOL", Short: "Propose that a pool's suppliers bear its deficit",
 		Long: `The members must approve this proposal twice, at least a day apart. A day after the second vote,
 the pool's treasury pays what it can, and the rest is deducted from all suppliers in proportion to
-their supply, including what they have withdrawn since the deficit froze the pool. Before protocol
-version 4, the treasury and withdrawals get no such treatment, and bad debt needs this vote too.`,
+their supply, including what they have withdrawn since the deficit froze the pool.`,
 		Example: "  coffer vote socialise btc --text 'nothing else is left' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -162,9 +161,8 @@ func newVoteYesCmd(yes bool) *cobra.Command {
 		word, short = "no", "Vote against a proposal, or to cancel one that has passed"
 		more = `
 
-This replaces your yes vote, if you cast one. From protocol version 5 on, a quorum of no votes
-cancels a proposal, even while it waits for its delay or takes effect in steps. Completed steps
-stay in force.`
+This replaces your yes vote, if you cast one. A quorum of no votes cancels a proposal, even while
+it waits for its delay or takes effect in steps. Completed steps stay in force.`
 	}
 	return session.ControlCommand(&cobra.Command{
 		Use: word + " HASH", Short: short,
@@ -309,23 +307,23 @@ func newVoteRulesCmd() *cobra.Command {
 	var text string
 	var no bool
 	cmd := session.ControlCommand(&cobra.Command{
-		Use: "rules VERSION", Short: "Vote for a new protocol version",
-		Long: `Votes to upgrade the cluster to a newer protocol version. Install a release that supports it on
-every node first. "coffer status" shows which nodes still need it.
+		Use: "rules VERSION", Short: "Hold, hasten or cancel the upgrade to a new protocol version",
+		Long: `Nodes vote for a new protocol version by themselves, once every member has run a release that
+supports it for a day and the guardians have upgraded. The version takes effect two days after the
+decision, and from the decision on, older releases cannot run in this cluster. "coffer status" shows
+what the upgrade is waiting for.
 
-Your node holds your vote, even across restarts, until every node supports the version. When a
-quorum of members agrees, the upgrade is announced, and it takes effect after the same delay as a
-parameter change. From the moment it is announced, older releases can no longer run in this
-cluster.
+--no holds the upgrade, also across restarts: no node votes for it by itself. If the upgrade is
+already decided but not yet in effect, --no also votes to cancel it.
 
---no withdraws your vote. If the upgrade is already decided but not yet in effect, --no votes to
-cancel it.`,
-		Example: "  coffer vote rules 7 --dir ./n1\n  coffer vote rules 7 --no --text 'a fault was found' --dir ./n1",
+Without --no, the command lifts your hold, and your node votes as soon as every node supports the
+version. It then waits neither for the day, nor for the guardians, nor for another member's hold.`,
+		Example: "  coffer vote rules VERSION --dir ./n1\n  coffer vote rules VERSION --no --text 'a fault was found' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
 		if err != nil || to == 0 {
-			return cli.Usagef("%q is not a protocol version: expected a number such as 4", a[0])
+			return cli.Usagef("%q is not a protocol version: expected a number such as 7", a[0])
 		}
 		r, err := c.VoteRules(ctx, client.RulesWord{To: to, Yes: !no, Text: text})
 		if err != nil {
@@ -334,6 +332,6 @@ cancel it.`,
 		return s.Show(r, func(p *cli.Printer) { view.RulesRows(p, r) })
 	})
 	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote, unless an earlier voter has given one")
-	cmd.Flags().BoolVar(&no, "no", false, "withdraw your vote, or vote to cancel a decided upgrade")
+	cmd.Flags().BoolVar(&no, "no", false, "hold the upgrade, and vote to cancel it if it is decided")
 	return cmd
 }

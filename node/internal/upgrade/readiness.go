@@ -1,0 +1,230 @@
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+const (
+	// GossipKind is the gossip kind of an announcement. Releases before 0.7.0 drop it.
+	GossipKind byte = 19
+
+	// recordName is not the name of the operator's vote, because 0.6.0 does not start if that has an unknown field.
+	recordName = "upgrade"
+
+	// reportsPerAnnouncement fit into a gossip message.
+	reportsPerAnnouncement = 8
+)
+
+// announcement is what a member tells the others about itself. Add no field, because other releases would reject it.
+type announcement struct {
+	To         uint64   `cbor:"1,keyasint"`
+	WaitMillis uint64   `cbor:"2,keyasint"` // until the sender's rollback window ends
+	Hold       bool     `cbor:"3,keyasint"`
+	Reports    []report `cbor:"4,keyasint"`
+}
+
+// record is what survives a restart.
+type record struct {
+	To      uint64            `cbor:"1,keyasint"` // the protocol version that the holds concern
+	Holds   []ledger.MemberID `cbor:"2,keyasint"` // including those of others, which stand while they are offline
+	Release string            `cbor:"3,keyasint"`
+	Started int64             `cbor:"4,keyasint"` // Unix time, in ms, of the first start of that release
+}
+
+// Peer is what a node knows about another from their connection.
+type Peer struct {
+	Connected bool
+	Rules     uint64    // the newest protocol version that it supports
+	LastHeard time.Time // zero if it has not been heard since this node started
+}
+
+// Config describes a node to its Readiness.
+type Config struct {
+	Self    ledger.MemberID
+	Release string // A change of it begins a new rollback window.
+	Store   interface {
+		Get(name string) ([]byte, error)
+		Put(name string, value []byte) error
+	}
+	Peer  func(ledger.MemberID) Peer
+	Clock func() time.Time
+}
+
+// Readiness tracks whether a cluster is ready for ledger.NewestRules. It is safe for concurrent use.
+type Readiness struct {
+	cfg    Config
+	opened time.Time
+
+	mu        sync.Mutex
+	record    record
+	unsaved   bool
+	readyAt   map[ledger.MemberID]time.Time // the end of each member's rollback window, as it was announced
+	guardians guardians
+}
+
+// Open reads the stored holds, and begins the rollback window if the release is new on this node.
+func Open(cfg Config) (*Readiness, error) {
+	r := &Readiness{cfg: cfg, opened: cfg.Clock(), readyAt: map[ledger.MemberID]time.Time{}, guardians: guardians{}}
+	b, err := cfg.Store.Get(recordName)
+	if err == nil && len(b) > 0 {
+		err = ledger.Unmarshal(b, &r.record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the state of the protocol upgrade: %w", err)
+	}
+	if r.record.To != ledger.NewestRules {
+		r.record = record{To: ledger.NewestRules}
+	}
+	if now := r.opened.UnixMilli(); r.record.Release != cfg.Release || r.record.Started > now {
+		r.record.Release, r.record.Started, r.unsaved = cfg.Release, now, true
+	}
+	return r, r.save()
+}
+
+// save writes the record if it has changed. The caller holds r.mu.
+func (r *Readiness) save() error {
+	if !r.unsaved {
+		return nil
+	}
+	if err := r.cfg.Store.Put(recordName, ledger.Marshal(r.record)); err != nil {
+		return fmt.Errorf("store the state of the protocol upgrade: %w", err)
+	}
+	r.unsaved = false
+	return nil
+}
+
+// Started returns when this node first started its release.
+func (r *Readiness) Started() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.UnixMilli(r.record.Started)
+}
+
+// Hold sets or lifts this member's hold.
+func (r *Readiness) Hold(on bool) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.noteHold(r.cfg.Self, on)
+	return r.save()
+}
+
+func (r *Readiness) holds(m ledger.MemberID) bool { return slices.Contains(r.record.Holds, m) }
+
+func (r *Readiness) noteHold(m ledger.MemberID, on bool) {
+	if on == r.holds(m) {
+		return
+	}
+	r.record.Holds, r.unsaved = slices.DeleteFunc(r.record.Holds, func(other ledger.MemberID) bool { return other == m }), true
+	if on {
+		r.record.Holds = append(r.record.Holds, m)
+	}
+}
+
+// Announce returns this member's announcement. An operator who has voted explicitly waives their rollback window.
+// It also stores the holds that were heard, so that a peer's messages cause no more writes than this node's own.
+func (r *Readiness) Announce(v *ledger.State, waived bool) ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a := announcement{To: ledger.NewestRules, Hold: r.holds(r.cfg.Self)}
+	r.readyAt[r.cfg.Self] = r.cfg.Clock()
+	if !waived {
+		r.readyAt[r.cfg.Self] = time.UnixMilli(r.record.Started).Add(Window(v))
+	}
+	a.WaitMillis = uint64(max(0, r.readyAt[r.cfg.Self].Sub(r.cfg.Clock()).Milliseconds()))
+	for _, known := range r.guardians { // The random order gives each report its turn.
+		if len(a.Reports) < reportsPerAnnouncement {
+			a.Reports = append(a.Reports, known)
+		}
+	}
+	return ledger.Marshal(a), r.save()
+}
+
+// Hear records another member's announcement.
+func (r *Readiness) Hear(v *ledger.State, from ledger.MemberID, body []byte) error {
+	var a announcement
+	if err := ledger.Unmarshal(body, &a); err != nil {
+		return err
+	}
+	if a.To != ledger.NewestRules || !v.Epoch().Has(from) {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.noteHold(from, a.Hold)
+	r.readyAt[from] = r.cfg.Clock().Add(time.Duration(min(a.WaitMillis, uint64(Window(v).Milliseconds()))) * time.Millisecond)
+	for _, passed := range a.Reports[:min(len(a.Reports), reportsPerAnnouncement)] {
+		if !r.guardians.add(v, passed) {
+			return errors.New("a guardian's report has an invalid signature")
+		}
+	}
+	return nil
+}
+
+// HearGuardian records the value of a heartbeat's ReportHeader, if it is authentic.
+func (r *Readiness) HearGuardian(v *ledger.State, h ledger.Heartbeat, header string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.guardians.add(v, parseReport(h, header))
+}
+
+// Wait describes what an upgrade is waiting for. It has no reasons if the cluster is ready.
+type Wait struct {
+	Reasons []string
+	// Unsupported is true while even explicit votes must wait, because a node may not support the version.
+	Unsupported bool
+	// Until is when the last reason ends. It is zero if somebody must act.
+	Until time.Time
+}
+
+// Wait returns what this node's automatic vote is waiting for.
+func (r *Readiness) Wait(v *ledger.State) Wait {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.cfg.Clock()
+	w, indefinite := Wait{Until: now}, false
+	until := func(end time.Time, format, name string) {
+		w.Reasons = append(w.Reasons, fmt.Sprintf(format, name, end.UTC().Format(time.RFC3339)))
+		w.Until = later(w.Until, end)
+	}
+	blocked := func(reasons ...string) {
+		w.Reasons, indefinite = append(w.Reasons, reasons...), indefinite || len(reasons) > 0
+	}
+	for _, m := range slices.Concat(v.Epoch().Members, v.Followers()) {
+		member, peer := v.Epoch().Has(m.ID), r.cfg.Peer(m.ID)
+		readyAt, announced := r.readyAt[m.ID]
+		if member && r.holds(m.ID) {
+			blocked(m.Name + " holds the upgrade")
+		}
+		switch gone := later(r.opened, peer.LastHeard).Add(Window(v)); {
+		case !peer.Connected && gone.After(now):
+			w.Unsupported = true
+			until(gone, "%s is offline, and is awaited until %s", m.Name)
+		case !peer.Connected:
+		case peer.Rules < ledger.NewestRules:
+			w.Unsupported = true
+			blocked(m.Name + " must install a release that supports it")
+		case !member:
+		case !announced:
+			blocked(m.Name + " has not reported yet whether it is ready")
+		case readyAt.After(now):
+			until(readyAt, "the rollback window of %s lasts until %s", m.Name)
+		}
+	}
+	if blocked(r.guardians.waiting(v)...); indefinite {
+		w.Until = time.Time{}
+	}
+	return w
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
