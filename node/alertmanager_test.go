@@ -24,7 +24,7 @@ import (
 var neverMuted = strings.Fields(`NodeDown NodeMissing Broken OutflowsHalted TransactionRefused LedgerBehindChain
 	Forked StateUnproven PromiseContradicted Equivocation LeaderProved Insolvent SolvencyUnknown SolvencyDisputed
 	WithdrawalsStopped PriceStale SnapshotFailed NodeSignsNothing LateSigningFailures SessionChildDied
-	EscrowUnliquidated EscrowGuardiansSilent EscrowCollectionStuck EscrowNearExit EscrowAboveCeiling`)
+	EscrowUnliquidated EscrowGuardiansSilent EscrowCollectionStuck EscrowNearExit`)
 
 // ownCauses are the exceptions to neverMuted, with the label that the cause must share.
 var ownCauses = map[string]string{

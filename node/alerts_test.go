@@ -141,7 +141,7 @@ func healthyNode() map[string]string {
 		`coffer_coverage_ahead_bps`:                        "5000",
 		`coffer_guardians_age_seconds{role="bond"}`:        "43200",
 
-		`coffer_escrow_unliquidated`: "0", `coffer_escrow_above_ceiling`: "0", `coffer_escrow_undone_age_seconds`: "3600",
+		`coffer_escrow_unliquidated`: "0", `coffer_escrow_undone_age_seconds`: "3600",
 		`coffer_escrow_exit_blocks`: "2016", `coffer_escrow_permit_age_seconds`: "1800",
 		`coffer_escrow_liquidation_age_seconds{phase="SEIZED"}`:     "1200",
 		`coffer_escrow_liquidation_age_seconds{phase="COLLECTING"}`: "14400",
@@ -240,7 +240,6 @@ func alertCases() []alertCase {
 		{"EscrowLiquidationUndone", `coffer_escrow_undone_age_seconds`, "3599"},
 		{"EscrowCollectionStuck", `coffer_escrow_liquidation_age_seconds{phase="COLLECTING"}`, "14401"},
 		{"EscrowNearExit", `coffer_escrow_exit_blocks`, "2015"},
-		{"EscrowAboveCeiling", `coffer_escrow_above_ceiling`, "1"},
 		{"EscrowPermitOld", `coffer_escrow_permit_age_seconds`, "1801"},
 		{"DiskShort", `coffer_disk_free_bytes`, "4294967295"},
 		{"DiskFills", `coffer_disk_days_left`, "13"},

@@ -14,7 +14,7 @@ var (
 	descUndone       = desc("coffer_escrow_undone_age_seconds", "Seconds of ledger time since the liquidation of an escrow loan was last undone. Absent if none was in the log entries that this node has applied since it started.")
 	descPermit       = desc("coffer_escrow_permit_age_seconds", "Seconds of ledger time for which the oldest planned permit has been waiting for the cluster's signature.")
 	descExit         = desc("coffer_escrow_exit_blocks", "Bitcoin blocks until the nearest exit height of an open escrow loan. Absent if there is none.")
-	descAboveCeiling = desc("coffer_escrow_above_ceiling", "Escrow loans at a variable rate whose debt exceeds the most that a liquidation can collect. Always 0 from protocol version 5 on.")
+	descAboveCeiling = desc("coffer_escrow_above_ceiling", "Always 0, because an escrow loan's fixed rate keeps its debt below the most that a liquidation can collect.")
 
 	escrowDescs = []*prometheus.Desc{descEscrows, descUnliquidated, descCollection, descUndone, descPermit, descExit, descAboveCeiling}
 )
@@ -30,11 +30,7 @@ func ofEscrows(v *ledger.State, undone uint64, gauge func(d *prometheus.Desc, v 
 	seconds := func(since uint64) float64 { return float64(v.Millis-min(since, v.Millis)) / 1000 }
 	tip, _ := v.Tips.Get(ledger.Bitcoin)
 	loans, oldest := map[ledger.EscrowPhase]float64{}, map[ledger.EscrowPhase]float64{}
-	var aboveCeiling float64
 	for e := range v.LentEscrows() {
-		if v.EscrowRate(e) == 0 && e.Contract.Terms.Ceiling(tip.Height).Less(v.EscrowDebt(e)) {
-			aboveCeiling++
-		}
 		if len(loans) == 0 { // The nearest exit comes first.
 			gauge(descExit, float64(e.Contract.Terms.Exit)-float64(tip.Height))
 		}
@@ -42,7 +38,7 @@ func ofEscrows(v *ledger.State, undone uint64, gauge func(d *prometheus.Desc, v 
 			oldest[e.Phase] = max(oldest[e.Phase], seconds(e.Collection.Deadline-ledger.CosignMillis))
 		}
 	}
-	gauge(descAboveCeiling, aboveCeiling)
+	gauge(descAboveCeiling, 0)
 	gauge(descEscrows, loans[ledger.EscrowActive], ledger.EscrowActive.String())
 	for _, p := range []ledger.EscrowPhase{ledger.EscrowSeized, ledger.EscrowCollecting} {
 		gauge(descEscrows, loans[p], p.String())

@@ -68,12 +68,3 @@ func TestUndoneLiquidationIsReportedAfterAReplay(t *testing.T) {
 	noError(t, err)
 	wantEscrowGauges(t, "undone", a.state, a.escrowUndone.Load(), map[string]float64{"undone_age_seconds": 60})
 }
-
-func TestDebtAboveTheCeilingIsReported(t *testing.T) {
-	for version, want := range map[uint64]float64{4: 1, ledger.NewestRules: 0} {
-		l := plantest.ActiveEscrowWith(t, func(g *ledger.Genesis) { g.Version, g.Params.EscrowRateBps = version, 1 })
-		wantEscrowGauges(t, "granted", l.State, 0, map[string]float64{"above_ceiling": 0})
-		l.Tick(600_000)
-		wantEscrowGauges(t, "ten minutes later", l.State, 0, map[string]float64{"above_ceiling": want})
-	}
-}

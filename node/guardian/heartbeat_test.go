@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/upgrade"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
 // acceptHeartbeats gives a guardian a server for heartbeats. The result relays those received, and counts them.
@@ -57,7 +60,7 @@ func offlineGuardian(t *testing.T, version uint64) (c *servedCluster, g *Guardia
 }
 
 func TestHeartbeatsNeedOnlyTheWatcherKey(t *testing.T) {
-	c, g, keyDir := offlineGuardian(t, 5)
+	c, g, keyDir := offlineGuardian(t, ledger.NewestRules)
 	warns := func(text string) {
 		t.Helper()
 		if r := c.look(g); r.Alarm != "" || !strings.Contains(r.Warning, text) {
@@ -87,19 +90,47 @@ func TestHeartbeatsNeedOnlyTheWatcherKey(t *testing.T) {
 	}
 }
 
-func TestHeartbeatsOfARestoredKeyBeginWithVersion5(t *testing.T) {
-	for version, want := range map[uint64]int{4: 0, ledger.NewestRules: 1} {
-		c, g, keyDir := offlineGuardian(t, version)
-		relay := c.acceptHeartbeats(g)
-		_, err := MakeKey(g.dir)
-		c.ok(err)
-		c.look(g)
-		_, err = os.Stat(g.at(watcherFile))
-		c.ok(err)
-		c.ok(os.Rename(filepath.Join(keyDir, keyFile), g.at(keyFile)))
-		if r := c.look(g); relay() != want || strings.Contains(r.Warning, "heartbeat") {
-			t.Errorf("version %d: want %d heartbeats: %+v", version, want, r)
+func TestARestoredKeySendsHeartbeats(t *testing.T) {
+	c, g, keyDir := offlineGuardian(t, ledger.NewestRules)
+	relay := c.acceptHeartbeats(g)
+	_, err := MakeKey(g.dir)
+	c.ok(err)
+	c.look(g)
+	_, err = os.Stat(g.at(watcherFile))
+	c.ok(err)
+	c.ok(os.Rename(filepath.Join(keyDir, keyFile), g.at(keyFile)))
+	if r := c.look(g); relay() != 1 || strings.Contains(r.Warning, "heartbeat") {
+		t.Errorf("want one heartbeat: %+v", r)
+	}
+}
+
+// The nodes keep the report only in memory, so a guardian repeats it at each look.
+func TestHeartbeatsReportTheNewestProtocolVersion(t *testing.T) {
+	c, g, keyDir := offlineGuardian(t, ledger.NewestRules-1)
+	c.ok(os.Rename(filepath.Join(keyDir, keyFile), g.at(keyFile)))
+	relay := c.acceptHeartbeats(g)
+	if r := c.look(g); relay() != 1 {
+		t.Fatalf("want one heartbeat: %+v", r)
+	}
+
+	node, err := upgrade.Open(upgrade.Config{Store: workertest.Notes{}, Clock: time.Now, Peer: func(ledger.MemberID) upgrade.Peer { return upgrade.Peer{} }})
+	c.ok(err)
+	mux := http.NewServeMux()
+	mux.Handle("/", c.handler())
+	mux.HandleFunc("POST "+heartbeatPath, func(_ http.ResponseWriter, r *http.Request) {
+		var b client.Heartbeat
+		if err := json.NewDecoder(r.Body).Decode(&b); err != nil {
+			t.Error(err)
 		}
+		node.HearGuardian(c.State, ledger.Heartbeat{Guardian: b.Guardian, Watcher: b.Watcher, Delegation: b.Delegation[:], Millis: b.Millis}, r.Header.Get(upgrade.ReportHeader))
+	})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	g.Nodes = []string{server.URL}
+	awaited := func() bool { return strings.Contains(strings.Join(node.Wait(c.State).Reasons, " "), "guardians") }
+	before := awaited()
+	if c.look(g); !before || awaited() {
+		t.Errorf("the guardian was awaited: %v; after their look the node waits for %q", before, node.Wait(c.State).Reasons)
 	}
 }
 

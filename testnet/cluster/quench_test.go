@@ -143,6 +143,14 @@ func (c *change) quench() {
 
 // recoverFromDisaster runs the manual's commands on four stopped nodes, and starts them.
 func (c *change) recoverFromDisaster() {
+	c.quenchStoppedNodes()
+	for i := 1; i <= 4; i++ {
+		c.back(i)
+	}
+	c.step("all have begun anew")
+}
+
+func (c *change) quenchStoppedNodes() {
 	t, home, pass := c.t, c.home, filepath.Join(c.dir, "passphrase")
 	var files, signatures []string
 	quench := func(i int, doc any, more ...string) {
@@ -174,10 +182,6 @@ func (c *change) recoverFromDisaster() {
 	if len(heads) != 1 {
 		t.Fatalf("the nodes go on from %v", heads)
 	}
-	for i := 1; i <= 4; i++ {
-		c.back(i)
-	}
-	c.step("all have begun anew")
 }
 
 // copy copies a stopped node's directory, except for sockets.

@@ -137,6 +137,19 @@ func (g *storedGuardians) fileClaim() {
 	g.requireEvidence()
 }
 
+// requireAwaited checks that the nodes do not vote while only the guardians have yet to upgrade.
+func (g *storedGuardians) requireAwaited() {
+	g.t.Helper()
+	g.until("only the guardians are awaited", func() bool {
+		r := g.status(0).Rules
+		return len(r.Waiting) == 1 && strings.HasPrefix(r.Waiting[0], "2 of these guardians")
+	})
+	if r := g.answer(0).Rules; len(r.Votes) > 0 || r.Decided != nil {
+		g.t.Errorf("the nodes vote before the guardians have upgraded: %+v", r)
+	}
+	g.step("the nodes wait for the guardians:\n" + g.printedStatus(0))
+}
+
 // resume has this program continue both directories, and complete the release's renewal.
 func (g *storedGuardians) resume() {
 	g.t.Helper()
@@ -189,7 +202,7 @@ func (g *storedGuardians) requireNoAlarmUpTo(height uint64) {
 		g.t.Errorf("the watcher's snapshot has protocol version %d", v)
 	}
 	g.requireEvidence()
-	g.step("the watcher has followed the vote without an alarm")
+	g.step("the watcher has followed the upgrade without an alarm")
 }
 
 // untilChecked is like until, but pauses for longer, because a guardian's check takes processor time from the nodes.

@@ -16,7 +16,7 @@ import (
 )
 
 // storedByTheFirstRelease opens a whole network directory that the first release left behind with payouts under way.
-// The network pays under rules version 1, votes directly for the newest rules, pays again and lists a further chain.
+// The network migrates to the newest protocol version, pays them and lists a further chain.
 func storedByTheFirstRelease(t *testing.T, rests func()) {
 	old := released(t, firstRelease)
 	btcd, err := testnet.FindBTCD(t.Context(), host.NoProgress)
@@ -36,7 +36,7 @@ func storedByTheFirstRelease(t *testing.T, rests func()) {
 
 	u.opens(backup)
 	rests() // for confirmations and the delays of votes
-	u.newRules(1, 2, 3)
+	u.newRules()
 	u.refused(4, old)
 	c.balanced(3)
 	u.calm()
@@ -61,12 +61,21 @@ func TestStoredSamples(t *testing.T) {
 			if r.hasJournal() {
 				t.Run("recovery", func(t *testing.T) { writeSample(t, r, false).recoverFromJournals() })
 			}
+			switch r.rules {
+			case firstRelease.rules:
+				t.Run("recovery", func(t *testing.T) { writeSample(t, r, false).recoverFromBackups() })
+				t.Run("genesis", foundWithTheFirstGenesis)
+			case lastRelease.rules - 1:
+				t.Run("mixed", func(t *testing.T) { migrateNodeByNode(t, r) })
+			case lastRelease.rules:
+				t.Run("hold", holdTheUpgrade)
+			}
 		})
 	}
 }
 
 // continueDemo starts this program on a release's archive, whose nodes have no snapshot and replay their whole log.
-// The network pays under its own protocol version, votes for the newest one and pays again.
+// The network reaches the newest protocol version without a command, and pays.
 func continueDemo(t *testing.T, r release) {
 	u := &upgrade{from: r}
 	u.change = depositedIn(t, func(ctx context.Context, dir string) {
@@ -75,9 +84,7 @@ func continueDemo(t *testing.T, r release) {
 	})
 	u.supplyPools()
 	u.asks(1)
-	u.paid(2)
-	u.step("it pays under the stored rules")
-	u.newRules(1, 2, 3)
+	u.newRules()
 	u.balanced(3) // This includes the payouts that the release made.
 	u.auditKeys()
 	u.calm()
@@ -154,18 +161,21 @@ func awaitLedgerTime(t *testing.T, ctx context.Context, dir string) {
 	}
 }
 
-// upgradeInPlace has this program continue from the sample's disks. The network pays under its own protocol version,
-// votes for the newest one and pays again.
+// upgradeInPlace has this program continue from the sample's disks. The network pays what was in flight, and reaches
+// the newest protocol version without a command. The last release's network waits for its guardians first.
 func (s *sample) upgradeInPlace() {
 	s.verifyBackups(s.height)
 	s.resume()
 	s.paid(2)
 	s.step("the payouts in flight are paid")
+	if s.from == lastRelease {
+		s.guardians.requireAwaited()
+	}
 	if s.guardians != nil {
 		s.guardians.resume()
 	}
 	s.asks(1)
-	s.newRules(1, 2, 3)
+	s.newRules()
 	upgraded := s.answer(0).Applied
 	s.requirePaidOnce()
 	s.auditKeys()

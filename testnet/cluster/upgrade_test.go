@@ -22,7 +22,7 @@ import (
 )
 
 // rollingUpgrade upgrades a running network of the last release one node at a time while it pays on every chain, and
-// downgrades one node in between. It then stops the network and resumes it with only this program.
+// downgrades one node in between. The newest protocol version takes effect without a command. It then stops the network and resumes it with only this program.
 func rollingUpgrade(t *testing.T, rests func()) {
 	old := released(t, lastRelease)
 	nodes := filepath.Join(t.TempDir(), "coffer") // what the network starts its nodes from
@@ -41,9 +41,7 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	var backup string
 	u.exchange(1, binary, func() { backup = u.backup(1) })
 	u.exchange(2, binary)
-	if r := u.voteRules(2); len(r.Votes) != 1 || r.Votes[0].Counts || r.InForce != u.from.rules {
-		t.Errorf("a vote that comes before every program knows the rules: %+v", r)
-	}
+	u.untilWaitingFor(1, "node-3 must install")
 
 	// Any three of the four nodes include both programs.
 	c.asks(0)
@@ -60,11 +58,14 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	c.stay(0)
 	c.step("they made new key shares, which sign")
 
-	u.exchange(2, old)
-	u.exchange(2, binary)
 	u.exchange(3, binary)
-	u.exchange(4, binary)
-	u.newRules(1, 3) // node-2's earlier vote is still pending, also after its downgrade.
+	u.replace(4, binary)
+	u.until("the status announces the upgrade", func() bool { return u.status(0).Rules.Expected != nil })
+	u.step("every node runs this program:\n" + u.printedStatus(0))
+	u.replace(2, old) // node-4's rollback window protects node-2 too.
+	u.follows(2)
+	u.exchange(2, binary)
+	u.newRules()
 	u.refused(4, old)
 	c.balanced(3)
 	u.calm()
@@ -144,15 +145,30 @@ func (u *upgrade) asksNumbered(api int) {
 	}
 }
 
-// exchange requests payouts at a node, stops it, replaces its program and restarts it.
+// exchange requests payouts at a node, replaces its program, and waits until it follows again.
 func (u *upgrade) exchange(i int, program string, stopped ...func()) {
 	u.t.Helper()
-	name, other := fmt.Sprint("node-", i), i%4
-	u.asks(i - 1)
-	u.cli(other, "testnet", "stop", name, "--dir", u.dir)
+	if u.answer(i - 1).Ready {
+		u.asks(i - 1)
+	}
+	u.replace(i, program, stopped...)
+	u.follows(i)
+}
+
+// replace stops a node and starts it with another program.
+func (u *upgrade) replace(i int, program string, stopped ...func()) {
+	u.t.Helper()
+	u.cli(0, "testnet", "stop", fmt.Sprint("node-", i), "--dir", u.dir)
 	for _, do := range stopped {
 		do()
 	}
+	u.start(i, program)
+}
+
+// start starts a stopped node with a program.
+func (u *upgrade) start(i int, program string) {
+	u.t.Helper()
+	name := fmt.Sprint("node-", i)
 	if err := copyProgram(program, u.nodes); err != nil {
 		u.t.Fatal(err)
 	}
@@ -167,12 +183,6 @@ func (u *upgrade) exchange(i int, program string, stopped ...func()) {
 			u.t.Errorf("%s does not run what it was given: %v", name, err)
 		}
 	}
-	height := u.answer(other).Applied
-	u.until(name+" follows", func() bool {
-		st := u.status(i - 1)
-		return st.Ready && st.Applied >= height
-	})
-	u.agree()
 	if program == binary {
 		u.step(name + " runs this program")
 	} else {
@@ -180,45 +190,60 @@ func (u *upgrade) exchange(i int, program string, stopped ...func()) {
 	}
 }
 
-// voteRules has an operator vote for the newest protocol version that this program knows.
-func (u *upgrade) voteRules(i int) (r client.Rules) {
+// follows waits until a node is ready, and has the others' history.
+func (u *upgrade) follows(i int) {
+	u.t.Helper()
+	height := u.answer(i % 4).Applied
+	u.until(fmt.Sprintf("node-%d follows", i), func() bool {
+		st := u.status(i - 1)
+		return st.Ready && st.Applied >= height
+	})
+	u.agree()
+}
+
+// voteRules has an operator vote on the newest protocol version.
+func (u *upgrade) voteRules(i int, flags ...string) {
 	u.t.Helper()
 	users := u.program
 	defer func() { u.program = users }()
 	u.program = binary
-	u.run(&r, nil, "vote", "rules", fmt.Sprint(ledger.NewestRules), "--text", "all nodes know them", "--dir", u.home(i))
-	return r
+	u.run(&client.Rules{}, nil, append([]string{"vote", "rules", fmt.Sprint(ledger.NewestRules), "--dir", u.home(i)}, flags...)...)
 }
 
-// newRules activates the newest protocol version by vote while payouts are planned, signed and mined.
-func (u *upgrade) newRules(voters ...int) {
+// untilWaitingFor waits until a node's status gives a reason why the upgrade is not decided.
+func (u *upgrade) untilWaitingFor(api int, reason string) {
 	u.t.Helper()
-	u.until("every program knows the new rules", func() bool { return u.status(0).Rules.Ready == ledger.NewestRules })
-	if r := u.answer(0).Rules; r.InForce != u.from.rules || r.Decided != nil {
-		u.t.Fatalf("rules before the vote: %+v", r)
-	}
-	for _, i := range voters {
-		u.voteRules(i)
-	}
+	u.until("the upgrade waits for: "+reason, func() bool { return strings.Contains(strings.Join(u.status(api).Rules.Waiting, "\n"), reason) })
+}
+
+func (u *upgrade) haveNewRules(apis ...int) bool {
+	return !slices.ContainsFunc(apis, func(i int) bool { return u.status(i).Rules.InForce != ledger.NewestRules })
+}
+
+func (u *upgrade) untilNewRules(apis ...int) {
+	u.t.Helper()
+	u.until("the newest protocol version is in force", func() bool { return u.haveNewRules(apis...) })
+}
+
+// newRules waits for the newest protocol version while payouts are planned, signed and mined.
+func (u *upgrade) newRules() {
+	u.t.Helper()
+	u.until("the upgrade is decided", func() bool { return u.status(0).Rules.Decided != nil || u.haveNewRules(0) })
 	u.asksNumbered(2)
-	u.until("the new rules are in force", func() bool {
-		st := u.answer(0)
+	u.until("the newest protocol version is in force", func() bool {
 		open := uint64(0)
-		for _, n := range st.Open {
+		for _, n := range u.answer(0).Open {
 			open += n
 		}
 		if open < 3 {
 			u.asks(3)
 		}
-		return !slices.ContainsFunc(u.at, func(x *client.Client) bool {
-			st, err := x.Status(u.ctx)
-			return err != nil || st.Rules.InForce != ledger.NewestRules
-		})
+		return u.haveNewRules(0, 1, 2, 3)
 	})
 	u.asks(0)
 	u.asksNumbered(0)
 	u.agree()
-	u.step("the new rules are in force")
+	u.step("the newest protocol version is in force")
 }
 
 // refused checks that the earlier release refuses to start on a directory with an unknown protocol version. It must say

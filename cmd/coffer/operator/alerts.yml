@@ -392,13 +392,6 @@ groups:
         annotations:
           summary: "In less than two weeks, a borrower can take the collateral of an open escrow loan."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrownearexit
-      - alert: EscrowAboveCeiling
-        expr: coffer_escrow_above_ceiling > 0
-        for: 15m
-        labels: {severity: page}
-        annotations:
-          summary: "An escrow loan owes more than a liquidation can collect, so lenders may never receive its interest."
-          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowaboveceiling
       - alert: EscrowPermitOld
         expr: coffer_escrow_permit_age_seconds > 1800
         labels: {severity: ticket}
