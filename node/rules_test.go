@@ -53,7 +53,9 @@ func newVoters(t *testing.T, version uint64, change ...func(*ledger.Genesis)) *v
 	return h
 }
 
-func (h *voters) nameOf(i int) string { return h.s.Epoch().Members[h.s.Epoch().Seat(idOf(h.keys[i]))].Name }
+func (h *voters) nameOf(i int) string {
+	return h.s.Epoch().Members[h.s.Epoch().Seat(idOf(h.keys[i]))].Name
+}
 
 func (h *voters) restart(i int) {
 	h.t.Helper()
@@ -77,7 +79,9 @@ func (h *voters) peer(m ledger.MemberID) upgrade.Peer {
 }
 
 // runs reports whether a member is online with this release.
-func (h *voters) runs(i int) bool { return h.peers[i].Connected && h.peers[i].Rules == ledger.NewestRules }
+func (h *voters) runs(i int) bool {
+	return h.peers[i].Connected && h.peers[i].Rules == ledger.NewestRules
+}
 
 type speaker struct {
 	h    *voters

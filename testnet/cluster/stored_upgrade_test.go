@@ -69,7 +69,7 @@ func migrateNodeByNode(t *testing.T, r release) {
 	u.paid(1)
 	for _, id := range u.asked {
 		for i := 1; i < 4; i++ {
-			if o := orFail(u.at[i].Outflow(u.ctx, id))(t); slices.ContainsFunc(o.Local.Sessions, signedBy("node-1")) {
+			if o := orFail(u.at[i].Outflow(u.ctx, id))(t); slices.ContainsFunc(o.Local.Signed, signedBy("node-1")) {
 				t.Errorf("node-1 has signed payout %d before the migration", id)
 			}
 		}
