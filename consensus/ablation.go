@@ -9,7 +9,7 @@ type ablation struct {
 	ancestry bool // a promise is kept by its height alone
 	fence    bool // raft sees every request, and the store deletes what raft says
 	unproven bool // an installed state is believed at once
-	told     bool // nothing is told, and every applied height may be promised: as 6dae4d2 does
+	told     bool // nothing is told, and every applied height may be promised
 	release  bool // a promise that the own chain contradicts gives way without a certificate
 }
 

@@ -196,10 +196,8 @@ func (c *Consensus) approveNext(st *approverState, due bool) ([]byte, error) {
 	}
 	plan := approvalPlan{confirmed: c.confirmed(at), rooted: c.chain.rooted(), promised: p.Height, signed: st.signed, since: at.since,
 		plannedAt: at.PlannedAt, withheld: st.withheld, due: due}
-	if at.Rules >= positionRules {
-		// After a restart the promise is approved again at once, so that others do not rewind below it.
-		plan.confirmed = max(plan.confirmed, p.Height)
-	}
+	// After a restart the promise is approved again at once, so that others do not rewind below it.
+	plan.confirmed = max(plan.confirmed, p.Height)
 	if at.Opened != nil {
 		plan.opened = at.Opened.Height
 	}

@@ -164,7 +164,8 @@ func (p *pool) add(s signedApproval, c *Consensus) error {
 		return errNotMember
 	}
 	if from != c.cfg.Self {
-		defer p.noteApproval(from, position{Height: a.Height, Head: a.Head}, at, c)
+		h := p.holding(from)
+		h.approved, h.approvedAt = position{Height: a.Height, Head: a.Head}, time.Now()
 	}
 	held := p.held[from]
 	for _, h := range held {

@@ -327,7 +327,8 @@ type member struct {
 	hostile atomic.Bool // others may refuse what it sends
 
 	checkpoints []Checkpoint
-	eager       bool // it tells nothing and promises at once, as 6dae4d2 does
+	eager       bool // it tells nothing and promises at once
+	headsOnly   bool // it announces no index and term
 	errs        bool // its program has an error: toy.errs
 	lenient     bool // see toy.lenient
 	undone      atomic.Uint64
@@ -524,6 +525,9 @@ func (w wire) Broadcast(kind uint8, body []byte) {
 // tell carries a told head to everybody else. Traitors tell each honest member that they
 // hold what it holds, and their own instances believe that everybody holds what they do.
 func (w wire) tell(body []byte) {
+	if p := (position{}); w.m.headsOnly && ledger.Unmarshal(body, &p) == nil {
+		body = ledger.Marshal(position{Height: p.Height, Head: p.Head})
+	}
 	k, own := w.c.court.Load(), w.m.live.Load()
 	lies := k != nil && k.traitor(w.m)
 	for _, to := range *w.c.network.Load() {

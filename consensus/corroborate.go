@@ -53,7 +53,7 @@ func (c *Consensus) corroborate(q question, e ledger.Epoch) error {
 }
 
 // answerPosition answers opPosition. Without a body it asks for the applied index. With one it
-// asks for corroboration; earlier releases ignore the body and answer with the applied index.
+// asks for corroboration.
 func (c *Consensus) answerPosition(body []byte) (index uint64, err error) {
 	if len(body) == 0 {
 		return c.now().index, nil

@@ -12,8 +12,7 @@ import (
 // (spec: consensus R2): the epoch activations name each epoch's members, and their certificate of a retained head shows
 // that the headers belong to the only certified chain.
 //
-// This applies from protocol version 2 on. Before that, a member may still run release 6dae4d2, which accepts no
-// snapshot without all headers.
+// This applies from protocol version 2 on. A snapshot of version 1 has the first format, which needs all headers.
 
 // cutoff is the point at which a snapshot's headers begin.
 type cutoff struct {

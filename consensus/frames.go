@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/bounded"
-	"github.com/coffer-network/coffer/ledger"
 )
 
 // Raft's transport decodes a message of any size before anybody can look at it, and one byte
@@ -15,9 +14,7 @@ import (
 // read, and fails at a message with too many bytes or values.
 const (
 	maxMessage = 2 * maxRequest
-	// Release 6dae4d2 does not split its requests. It can lead only under the first rules.
-	maxFirstMessage = (maxAppendEntries + 1) << 20
-	maxValues       = 16 * (maxAppendEntries + 4) // an entry has 13
+	maxValues  = 16 * (maxAppendEntries + 4) // an entry has 13
 
 	installSnapshotType = 2           // the byte before raft's InstallSnapshotRequest
 	snapshotSilence     = time.Minute // how long a snapshot's stream may be idle
@@ -29,7 +26,7 @@ var errFrame = errors.New("raft message is too large or malformed")
 // which are plain values.
 type frameLimit struct {
 	requests bool
-	maxBytes func() uint64
+	maxBytes uint64
 
 	budget uint64 // bytes left for this message
 	values uint64 // announced in this message so far
@@ -43,13 +40,6 @@ type frameLimit struct {
 	installs bool        // this message is an InstallSnapshotRequest
 	raw      atomic.Bool // the rest of the stream is its snapshot
 	answered atomic.Bool // that request was answered, which ends the stream
-}
-
-func (c *Consensus) maxMessage() uint64 {
-	if c.now().Rules <= ledger.FirstRules {
-		return maxFirstMessage
-	}
-	return maxMessage
 }
 
 func (s *frameLimit) scan(b []byte) (failure error) {
@@ -69,7 +59,7 @@ func (s *frameLimit) scan(b []byte) (failure error) {
 			s.open--
 			s.begin(b[0])
 		default:
-			s.budget, s.values, s.open = s.maxBytes(), 1, 1
+			s.budget, s.values, s.open = s.maxBytes, 1, 1
 			if !s.requests {
 				continue
 			}

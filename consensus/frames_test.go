@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/coffer-network/coffer/consensus/raftlog"
 )
 
 // recorded stores what Raft's transport writes, and never responds.
@@ -52,6 +54,7 @@ func TestFrameLimit(t *testing.T) {
 		want   error
 	}{
 		"the fullest requests, one after another": {slices.Concat(fullest, appends(1, maxEntry), appends(0, 0), fullest, fullest), nil},
+		"the largest entry that a log can store":  {appends(1, raftlog.MaxEntry), nil},
 		"a snapshot after a request":              {slices.Concat(fullest, snapshot), nil},
 		"too many bytes":                          {slices.Concat(fullest, appends(3, maxEntry)), errFrame},
 		"too many entries":                        {slices.Concat(fullest, appends(2*maxAppendEntries, 0)), errFrame},
@@ -60,7 +63,7 @@ func TestFrameLimit(t *testing.T) {
 		"endless nesting":                         {append([]byte{0}, bytes.Repeat([]byte{0x91}, 2*maxValues)...), errFrame},
 	} {
 		for _, size := range []int{1, 7, 1 << 30} {
-			limit := frameLimit{requests: true, maxBytes: func() uint64 { return maxMessage }}
+			limit := frameLimit{requests: true, maxBytes: maxMessage}
 			var err error
 			for chunk := range slices.Chunk(x.stream, size) {
 				if err = limit.scan(chunk); err != nil {

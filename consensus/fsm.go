@@ -130,6 +130,7 @@ func (c *Consensus) publish(v View, index uint64, restored bool) {
 		next.members, next.since = v.Epoch.MembersHash(), v.Height
 	}
 	if v.Opened != nil {
+		next.since = min(next.since, v.Opened.Height) // A restored snapshot may lie above the height that must be approved.
 		if was := c.at.Opened; was != nil && was.Epoch.Number == v.Opened.Epoch.Number {
 			next.openMembers = c.at.openMembers
 		} else {
@@ -222,7 +223,7 @@ func (s *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 		return errors.New("unexpected type of snapshot sink")
 	}
 	confirm := s.height
-	if own.index > s.index && s.rules >= positionRules {
+	if own.index > s.index {
 		confirm++ // the last entries hold no command, so only a later height shows that others have them
 	}
 	if err := own.store.c.awaitConfirmed(confirm); err != nil {

@@ -25,7 +25,7 @@ func FuzzFrameLimit(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, requests := range []bool{true, false} {
 			scan := func(size int) []any {
-				s := frameLimit{requests: requests, maxBytes: func() uint64 { return 1 << 10 }}
+				s := frameLimit{requests: requests, maxBytes: 1 << 10}
 				for chunk := range slices.Chunk(b, size) {
 					if err := s.scan(chunk); !fuzztest.Accepted(t, err) {
 						return nil

@@ -11,15 +11,13 @@ import (
 )
 
 // A node announces its newest head, which commits it to nothing. It approves a height, or writes a snapshot of it, only
-// once the height is confirmed: Q members, itself included, have announced or approved a head of this node's chain at
-// or above it.
+// once the height is confirmed: Q members, itself included, have announced a head of this node's chain at or above it.
 //
 // If a bug in a release makes fewer than Q members compute a wrong result, they therefore never approve it. They can
 // install a correct release, replay the log and remain members. Safety rests only on persisted approvals, so a member
 // that announces a false head merely deprives others of this protection.
 
-// GossipHead is the gossip kind of a head announcement, whose body HandleHead takes. Releases that do not know it drop
-// it. They approve immediately, and their approvals count as announcements.
+// GossipHead is the gossip kind of a head announcement, whose body HandleHead takes.
 const GossipHead uint8 = 4
 
 // toldHead is the body of GossipHead. It is unsigned, and counts only on this node for the peer that sent it. It names
@@ -31,7 +29,7 @@ const maxTold = 96
 
 var errTold = errors.New("invalid head report")
 
-// holding compares a member's announcements and approvals with this node's chain.
+// holding compares a member's announcements with this node's chain.
 type holding struct {
 	ours   uint64 // newest height at which its head matches this node's
 	theirs uint64 // newest height at which it differs
@@ -39,7 +37,7 @@ type holding struct {
 	// reaches them first, and a newer head replaces the last one.
 	ahead []toldHead
 
-	told, approved     position // the last of each
+	told, approved     position // its last announcement and approval
 	toldAt, approvedAt time.Time
 }
 
@@ -81,15 +79,6 @@ func (p *pool) holding(m ledger.MemberID) *holding {
 		p.holds[m] = &holding{}
 	}
 	return p.holds[m]
-}
-
-// noteApproval counts an approval as an announcement, but only before members announce positions.
-func (p *pool) noteApproval(m ledger.MemberID, t position, at applied, c *Consensus) {
-	h := p.holding(m)
-	h.approved, h.approvedAt = t, time.Now()
-	if at.Rules < positionRules {
-		p.note(h, t, at, c)
-	}
 }
 
 // note records a member's head and evaluates the consequences.
@@ -258,7 +247,7 @@ func (c *Consensus) tellHead(t *telling, due bool) (wait time.Duration) {
 		return approveGap - since
 	}
 	*t = telling{at.Height, time.Now()}
-	if p, err := c.positionOf(c.doubts.toTell(at), at.Rules); err == nil {
+	if p, err := c.positionOf(c.doubts.toTell(at)); err == nil {
 		c.cfg.Gossip.Broadcast(GossipHead, ledger.Marshal(p))
 	}
 	return 0

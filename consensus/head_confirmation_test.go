@@ -63,20 +63,26 @@ func erring(t *testing.T, c *cluster, leads, busy bool, after int) {
 		stop = c.load()
 	}
 	at := c.submit(boss, "judge me").Height
+	time.Sleep(2 * time.Second)
+	for _, m := range c.members { // The alarm ends later, when members prepare to rewind and withdraw their announcements.
+		if st := m.Status(); st.Forked < at {
+			t.Errorf("member %d sees nothing wrong: %+v", m.n, st)
+		}
+	}
 	for i := range after {
 		c.submit(boss, fmt.Sprint("plan ", i))
 		time.Sleep(200 * time.Millisecond)
 	}
-	time.Sleep(5 * time.Second)
+	time.Sleep(3 * time.Second)
 	for _, m := range c.members {
 		if cert, _ := m.Certificate(0); cert.Approval.Height >= at {
 			t.Errorf("member %d: %d certified, two of four each say otherwise from %d on", m.n, cert.Approval.Height, at)
 		}
-		if p := m.keys.promised(t); !m.eager && p.Height >= at {
+		if p := m.keys.promised(t); p.Height >= at {
 			t.Errorf("member %d promised %d, and no quorum holds it from %d on", m.n, p.Height, at)
 		}
-		if st := m.Status(); st.Forked < at || !m.eager && st.Confirmed >= at {
-			t.Errorf("member %d sees nothing wrong: %+v", m.n, st)
+		if st := m.Status(); st.Confirmed >= at {
+			t.Errorf("member %d has confirmed the disputed result: %+v", m.n, st)
 		}
 	}
 	c.stop(wrong...)
@@ -139,14 +145,14 @@ func TestErrorOfRelease(t *testing.T) {
 	}
 }
 
-// Members of release 6dae4d2 announce nothing and approve immediately. With any number of them, plans and other entries
-// are certified, also with one member down and after a restart of all.
-func TestOldMembersBesideNew(t *testing.T) {
+// Before protocol version 3, members of release 0.6.0 announce heads without an index and a term. With any number of
+// them, plans and other entries are certified, also with one member down and after a restart of all.
+func TestMembersThatAnnounceOnlyHeads(t *testing.T) {
 	for old := 1; old < 4; old++ {
 		t.Run(fmt.Sprint(old, " of 4 are old"), func(t *testing.T) {
 			virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 				for _, m := range c.members[:old] {
-					m.eager = true
+					m.headsOnly = true
 				}
 				all := func(tx string, ms ...*member) {
 					t.Helper()
@@ -172,6 +178,7 @@ func TestOldMembersBesideNew(t *testing.T) {
 				for _, m := range c.members {
 					c.onOneChain(m)
 				}
+				c.rests()
 			})
 		})
 	}
@@ -404,7 +411,6 @@ func TestSnapshotWaits(t *testing.T) {
 	virtual(t, 4, eagerSnapshots, func(t *testing.T, c *cluster) {
 		for _, m := range c.members[1:] {
 			m.eager = true // They announce nothing.
-			m.judge("", errors.New("not now"))
 		}
 		var said bytes.Buffer
 		c.quiet = slog.New(slog.NewTextHandler(&said, nil))
@@ -417,8 +423,11 @@ func TestSnapshotWaits(t *testing.T) {
 		if i, _ := m.snaps.newest(); i != 0 {
 			t.Errorf("snapshot at %d of what nobody else holds", i)
 		}
+		p, err := m.positionOf(m.entryOf(30))
 		for _, o := range c.others(m) {
-			o.judge("", nil)
+			if err := errors.Join(err, m.HandleHead(o.id, ledger.Marshal(p))); err != nil {
+				t.Fatal(err)
+			}
 		}
 		c.snapshotAt(m, 30)
 		c.stopAll()

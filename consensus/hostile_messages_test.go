@@ -312,7 +312,7 @@ func (h *hostile) snapshot(to *member) func(*member) {
 // position mostly tells the receiver that this member holds what the receiver holds.
 func (h *hostile) position(to *member) func(*member) {
 	at := to.now()
-	p, _ := to.positionOf(appliedEntry{at.index, at.Height}, at.Rules)
+	p, _ := to.positionOf(appliedEntry{at.index, at.Height})
 	p.Height, p.Index, p.Term = h.near(p.Height), h.near(p.Index), h.near(p.Term)
 	h.note("to %d: position %d/%d, height %d", to.n, p.Index, p.Term, p.Height)
 	return func(to *member) { _ = to.HandleHead(h.faulty.id, ledger.Marshal(p)) }

@@ -36,7 +36,7 @@ func newLayer(s raft.StreamLayer, c *Consensus) *layer {
 
 // keep notes a stream until it is closed, unless all have ended.
 func (l *layer) keep(conn net.Conn, from string) (*stream, error) {
-	s := &stream{Conn: conn, l: l, from: from, limit: frameLimit{requests: from != "", maxBytes: l.c.maxMessage}}
+	s := &stream{Conn: conn, l: l, from: from, limit: frameLimit{requests: from != "", maxBytes: maxMessage}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended {

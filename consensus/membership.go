@@ -175,7 +175,7 @@ func decodeConfiguration(b []byte) (conf raft.Configuration, err error) {
 		}
 	}()
 	// The stream's own limit has seen these bytes only as one string.
-	limit := frameLimit{maxBytes: func() uint64 { return uint64(len(b)) }}
+	limit := frameLimit{maxBytes: uint64(len(b))}
 	if limit.scan(b) != nil {
 		return conf, errMalformed
 	}

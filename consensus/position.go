@@ -18,10 +18,6 @@ type position struct {
 	Term   uint64      `cbor:"4,keyasint,omitempty"`
 }
 
-// positionRules is the protocol version from which members announce positions instead of heads. Earlier releases reject
-// the two additional fields.
-const positionRules = 3
-
 // appliedEntry is a raft entry that was applied, or a restored snapshot.
 type appliedEntry struct{ index, height uint64 }
 
@@ -55,10 +51,10 @@ func (c *Consensus) termAt(index uint64) (term uint64, ok bool) {
 }
 
 // positionOf returns what this node announces about an applied entry.
-func (c *Consensus) positionOf(e appliedEntry, rules uint64) (position, error) {
+func (c *Consensus) positionOf(e appliedEntry) (position, error) {
 	head, err := c.chain.headAt(e.height)
 	p := position{Height: e.height, Head: head}
-	if term, ok := c.termAt(e.index); ok && rules >= positionRules {
+	if term, ok := c.termAt(e.index); ok {
 		p.Index, p.Term = e.index, term
 	}
 	return p, err

@@ -75,6 +75,9 @@ func TestFailedSnapshotKeepsOlderSnapshotsAndLog(t *testing.T) {
 					if !slices.Equal(m.app.texts(), want) {
 						t.Errorf("member %d has another state after the restart", m.n)
 					}
+				}
+				c.fill(1) // No snapshot is confirmed while the log ends with the new leader's empty entry.
+				for _, m := range c.members {
 					c.eventually("the failure is reported again", func() bool { return m.Status().SnapshotFailures > 0 })
 				}
 

@@ -150,7 +150,7 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 	height = max(height, c.pool.confirmed)
 	c.pool.mu.Unlock()
 	for m, h := range approved {
-		if h > height && (len(apart) == 0 || !c.holdsElsewhere(m, h, at)) {
+		if h > height && (len(apart) == 0 || !c.holdsElsewhere(m, h)) {
 			height = h
 		}
 	}
@@ -170,8 +170,8 @@ func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 // holdsElsewhere asks a member whether its log contradicts the place at which this node reaches a
 // height. An approval names no place, and keeping the same head at another one would keep this
 // node from ever following that member's log.
-func (c *Consensus) holdsElsewhere(m ledger.MemberID, height uint64, at applied) bool {
-	p, err := c.positionOf(c.entryOf(height), at.Rules)
+func (c *Consensus) holdsElsewhere(m ledger.MemberID, height uint64) bool {
+	p, err := c.positionOf(c.entryOf(height))
 	if err != nil {
 		return false
 	}
@@ -201,10 +201,6 @@ func (c *Consensus) watchHistory() {
 			leaderless = 0
 		} else if leaderless++; leaderless >= rewindLooks && c.fence.replaying() && c.raft.CommitIndex() < c.Promise().Index {
 			c.fence.commitOwn(c.Promise().Index)
-		}
-		if at.Rules < positionRules && c.unproven.Load() == 0 { // a false state can name any rules
-			c.doubts.rewindPending.Store(false)
-			continue
 		}
 		s, to := c.compareHistories(at), uint64(0)
 		if c.unproven.Load() == 0 {

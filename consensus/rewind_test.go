@@ -57,7 +57,7 @@ func TestRepeatedSnapshotCausesNoRewind(t *testing.T) {
 	})
 }
 
-// The false state names rules under which nodes do not rewind.
+// The snapshot has the true headers, and a state that names another protocol version.
 func TestFalseSnapshotOfOlderRulesIsDropped(t *testing.T) {
 	behindSnapshot(t, func(t *testing.T, s *siege, m *member, stream []byte, offer func(io.Reader, int) error) {
 		head, err := readPrefix(bytes.NewReader(stream), s.id)
@@ -70,7 +70,7 @@ func TestFalseSnapshotOfOlderRulesIsDropped(t *testing.T) {
 		if err := ledger.Unmarshal(stream[end:], &state); err != nil {
 			t.Fatal(err)
 		}
-		state.Rules = positionRules - 1
+		state.Rules = 2
 		body := ledger.Marshal(state)
 		head.Length, head.SHA256 = uint64(len(body)), sha256.Sum256(body)
 		forged := slices.Concat(frame(streamMagic, rulesFormat, ledger.Marshal(head)), headers, body)
@@ -119,7 +119,7 @@ func TestSameHeadAtAnotherIndexIsRewound(t *testing.T) {
 		s.placeTwice()
 		for _, m := range s.honest[1:] {
 			at := m.now()
-			p, _ := m.positionOf(appliedEntry{at.index, at.Height}, at.Rules)
+			p, _ := m.positionOf(appliedEntry{at.index, at.Height})
 			if err := m.HandleHead(s.faulty.id, ledger.Marshal(p)); err != nil {
 				t.Fatal(err)
 			}

@@ -183,6 +183,9 @@ func rewriteAgain(t *testing.T, c *cluster, boss, victim *member) {
 // whole log in A's version, at whatever it does not remember.
 func onTwoBranches(t *testing.T, c *cluster, forget func(*member)) *court {
 	t.Helper()
+	for _, m := range c.members {
+		m.headsOnly = true // The traitor's other terms would keep the branch from being confirmed, whatever was promised.
+	}
 	k, boss := c.traitorous()
 	h := k.honest()
 	splitPayload(t, c, k, boss, h[1:])

@@ -79,6 +79,10 @@ func TestTraitor_TwoFacedLeaderIsProved(t *testing.T) {
 		k.signs(down)
 		c.eventually("who was down hears of it", func() bool { return proved(down) && down.shuns(boss.id) })
 		c.eventually("another leader", func() bool { l, ok := h[0].Leader(); return ok && l != boss.id })
+		c.eventually("who was lied to rewinds", func() bool { return errors.Is(h[0].Err(), ErrRewind) })
+		if err := k.restart(h[0], nil); err != nil {
+			t.Fatal(err)
+		}
 		// It stays shunned when the time is over, and over a restart that hears nobody.
 		_, s := k.shunnedBy(boss)
 		time.Sleep(time.Until(s.Until) + 5*time.Second)
