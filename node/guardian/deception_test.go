@@ -179,10 +179,9 @@ func TestALogWithoutCertifiedRootsRaisesAnAlarm(t *testing.T) {
 	c.advances(g)
 }
 
-func TestAnUpgradedClustersSnapshotIsNotTakenUnchecked(t *testing.T) {
+func TestAnOldGenesisDoesNotMakeAForgedSnapshotTrusted(t *testing.T) {
 	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
 	c.funded()
-	c.State.Version = replayRules
 	forged := c.puppetSnapshot()
 	c.set(func() { c.noLog, c.snapshot = true, forged })
 	newcomer := c.guardian()

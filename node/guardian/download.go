@@ -54,7 +54,7 @@ func (g *Guardian) download(ctx context.Context, wanted func(snapshot) bool) (be
 		}
 		answered = true
 		trusted := g.trusts(a.snapshot)
-		if (trusted || g.takesUnchecked()) && g.current(a.state) && !hurried {
+		if trusted && g.current(a.state) && !hurried {
 			hurried = true
 			defer time.AfterFunc(g.wait, cancel).Stop()
 		}

@@ -95,42 +95,6 @@ func TestAServerThatNeverAnswersDoesNotHideAGap(t *testing.T) {
 	c.stops(g, "dispute: no server had the log")
 }
 
-// Honest nodes of release 0.3.0 serve no log, and no snapshot while one member does not sign.
-func TestOneServerOfTheLogDoesNotBindAClusterOfProtocolVersion3(t *testing.T) {
-	start := func(t *testing.T) (*servedCluster, *Guardian, func()) {
-		c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
-		g, w, _ := c.funded()
-		g.every = time.Hour              // It keeps running.
-		c.set(func() { c.noLog = true }) // The only server of the log stops serving it.
-		return c, g, func() { c.withdraw(w) }
-	}
-	t.Run("the snapshot advances", func(t *testing.T) {
-		c, g, _ := start(t)
-		c.Tick(6 * 60_000)
-		c.minute()
-		if r := c.advances(g); !strings.Contains(r.Warning, "serves no log") {
-			t.Errorf("the warning is %q", r.Warning)
-		}
-	})
-	t.Run("a payout is no theft", func(t *testing.T) {
-		c, g, withdraw := start(t)
-		c.signers = c.Keys[:3]
-		withdraw()
-		c.Tick(6 * 60_000)
-		c.minute()
-		c.minute()
-		c.stops(g, "unproven")
-	})
-	t.Run("unknown members are not believed", func(t *testing.T) {
-		c, g, _ := start(t)
-		c.Tick(6 * 60_000)
-		c.minute()
-		forged := c.puppetSnapshot()
-		c.set(func() { c.snapshot = forged })
-		c.stops(g, "too few members that this guardian knows")
-	})
-}
-
 // People accept the root that an alarm names, so it must not present a forged one as trusted.
 func TestAWaitingGuardianDoesNotNameAForgedRoot(t *testing.T) {
 	c := newServedCluster(t)
@@ -146,25 +110,4 @@ func TestAWaitingGuardianDoesNotNameAForgedRoot(t *testing.T) {
 	if r := c.stops(g, "waiting for servers"); !strings.Contains(r.Alarm, c.State.Root.String()) {
 		t.Errorf("the forged root is %s, and the alarm is %q", forged.root(), r.Alarm)
 	}
-}
-
-// The guardian's own state still has version 3 if the members withhold the log just before the upgrade.
-func TestAGapThatEndsInProtocolVersion4IsADispute(t *testing.T) {
-	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version, g.Params.SetSeconds = 3, 120 })
-	g, _, account := c.funded()
-	g.every, g.Patience = time.Hour, Duration(24*time.Hour) // It keeps running.
-	upgrade := &ledger.RulesDecision{Change: ledger.RulesChange{
-		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, From: 3, To: replayRules, Text: "a new release",
-	}}
-	for _, key := range c.Keys[:3] {
-		upgrade.Votes = append(upgrade.Votes, upgrade.Change.Vote(key, c.State.Millis+ledger.RulesVoteMillis))
-	}
-	c.Run(ledger.Command{Rules: upgrade})
-	c.set(func() { c.noLog = true })
-	if c.Tick(6 * 60_000); c.State.Version != replayRules {
-		t.Fatalf("the cluster runs protocol version %d", c.State.Version)
-	}
-	c.Some(3, ledger.KindInflow, c.Inflow(account, "btc", oneBitcoin, "b"))
-	c.quietMinute()
-	c.stops(g, "dispute: no server had the log")
 }

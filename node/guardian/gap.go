@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// replayRules is the first protocol version under which every node serves the log to guardians.
-	// Release 0.3.0, which runs version 3, serves none.
-	replayRules = 4
+	// firstLogVersion is the first protocol version under which every node has kept the log for guardians. A stored
+	// snapshot of an earlier version may have no log after it.
+	firstLogVersion = 4
 	// offerLasts is how long the snapshot beyond a gap stays the same, so that people can compare it.
 	offerLasts = 6 * time.Hour
 	// archiveLag is how far an honest node's archive may trail a snapshot that any server offers. The
@@ -45,19 +45,13 @@ func (g *Guardian) trusts(s snapshot) bool {
 	return false
 }
 
-// takesUnchecked reports whether the cluster may still run a release that serves no log. The
-// guardian's own state decides, because the version in a forged snapshot is forged too.
-func (g *Guardian) takesUnchecked() bool {
-	return !g.audit.HadLog && g.latest() != nil && g.latest().Version < replayRules
-}
-
 // expectsLog reports whether the nodes must serve the log that follows the guardian's state: they have
 // served one before, or the state has guardians, bonds or escrows, for which every node keeps an archive. Below
-// replayRules, the only node that has served one may be faulty or gone.
+// firstLogVersion, the only node that has served one may be faulty or gone.
 func (g *Guardian) expectsLog() bool {
 	v := g.latest()
 	guarded := len(v.Params.Guardians) > 0 || v.Vouchers.Len() > 0 || len(v.Params.EscrowGuardians) > 0 || v.EscrowWakes.Len() > 0
-	return v.Version >= replayRules && (g.audit.HadLog || v.Height > 0 && guarded)
+	return v.Version >= firstLogVersion && (g.audit.HadLog || v.Height > 0 && guarded)
 }
 
 // start gives a new guardian its first state. A trusted snapshot is as safe here as across a gap, and
@@ -85,10 +79,7 @@ func (g *Guardian) start(ctx context.Context) (why, err error) {
 
 // bridgeGap continues at a newer snapshot when no server has the log that leads to it.
 func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
-	s, why := g.newest(ctx)
-	if why == nil && g.takesUnchecked() {
-		p.problem = nil
-	}
+	s, _ := g.newest(ctx) // The caller reports why there is no log.
 	if s.state == nil {
 		return nil
 	}
@@ -108,13 +99,13 @@ func (g *Guardian) bridgeGap(ctx context.Context, p *progress) error {
 	if q, old := s.state.Quenched, g.latest().Quenched; q != nil && (old == nil || old.Epoch != q.Epoch) {
 		g.audit.dispute(dispute{Height: s.state.Height, Reason: "the operators have performed a disaster recovery", Fork: true})
 	}
-	if !g.trusts(s) && (!g.takesUnchecked() || s.state.Version >= replayRules || !s.cert.Strong(s.state.Epoch())) {
+	if !g.trusts(s) {
 		return g.offer(s, p, "too few members that this guardian knows have signed")
 	}
 	// An honest member approves whatever a quorum has attested, and the facts in a gap are never checked.
 	// Thieves could otherwise withhold the log whenever it suits them. They can also keep a guardian from
 	// catching up, so an absence excuses only a gap that began before its end.
-	expected := g.expectsLog() || g.audit.HadLog && s.state.Version >= replayRules // The upgrade may lie in the gap.
+	expected := g.expectsLog() || g.audit.HadLog && s.state.Version >= firstLogVersion // The migration may lie in the gap.
 	unexcused := expected && (!g.audit.Away || ledgerTime(g.latest()).After(g.audit.Returned))
 	// Crossing such a gap does not advance the guardian's snapshot, and only keeps the gap's payouts from
 	// looking like theft. That can wait while a server may still deliver the log.

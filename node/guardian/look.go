@@ -155,8 +155,8 @@ func (g *Guardian) excuse(p progress) string {
 		return "this guardian is still replaying the log"
 	case a.Away:
 		return "the log is missing for a time in which this guardian was not running"
-	case g.latest().Version < replayRules && !g.upToDate():
-		return "the cluster may serve no log, and its snapshots stop while any member is offline"
+	case g.latest().Version < firstLogVersion: // Nor is there a snapshot to cross the gap while a member is offline.
+		return "this guardian has yet to follow the cluster's migration, and the nodes may have no log from before it"
 	}
 	return ""
 }
@@ -168,6 +168,8 @@ func (g *Guardian) alarm(p progress, found finding, waiting string) string {
 	switch {
 	case found.theft != nil:
 		return "theft: " + found.theft.String()
+	case found.verdict != verdictSound && p.gap != "": // The payouts in the gap look like losses.
+		return "unproven: " + found.reason + "; " + p.gap + acceptHint
 	case found.verdict != verdictSound:
 		return "unproven: " + found.reason
 	case len(a.Disputes) > 0:
@@ -189,9 +191,6 @@ func (g *Guardian) alarm(p progress, found finding, waiting string) string {
 func (g *Guardian) warning() string {
 	var list []string
 	v := g.latest()
-	if v.Version < replayRules && g.log.Load().Status().Last < v.Height {
-		list = append(list, "the cluster serves no log, so its snapshots are taken without a replay")
-	}
 	if g.inspected.lacksRecords {
 		list = append(list, "no server has sent the archived records that this guardian lacks")
 	}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -470,49 +469,5 @@ func TestClosedBooksKeepTheirAncestors(t *testing.T) {
 	}
 	if _, err := g.booksAt(c.State.Root); err == nil {
 		t.Error("a root above the books counts as their ancestor")
-	}
-}
-
-func TestClustersWithoutALog(t *testing.T) {
-	for _, version := range []uint64{2, 3} {
-		t.Run(fmt.Sprint("protocol version ", version), func(t *testing.T) {
-			c := newServedCluster(t, func(g *ledger.Genesis) {
-				g.Version, g.Params.Guardians, g.Params.GuardianQuorum = version, []string{curveBasePoint}, 1
-			})
-			c.set(func() { c.noLog = true })
-			g := c.guardian()
-			var file bytes.Buffer // Release 0.3.0 left only the settings and this file.
-			c.ok(ledger.WriteBooks(&file, c.snapshot.state, c.snapshot.cert))
-			c.ok(atomicfile.Write(g.at(booksFile), file.Bytes()))
-			g = c.reopen(g)
-			c.minute()
-			if r := c.advances(g); !strings.Contains(r.Warning, "serves no log") {
-				t.Errorf("the warning is %q", r.Warning)
-			}
-
-			c.set(func() { c.noLog = false }) // The operators have upgraded.
-			c.minute()
-			if r := c.advances(g); r.Warning != "" {
-				t.Errorf("the warning is %q", r.Warning)
-			}
-		})
-	}
-}
-
-// curveBasePoint serves as the x-only public key of a guardian.
-const curveBasePoint = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"
-
-// Release 0.3.0 reads a guardian's snapshot with ledger.ReadBooks, which needs more than m approvals.
-func TestBooksOfProtocolVersion3StayReadableForItsRelease(t *testing.T) {
-	c := newServedCluster(t, func(g *ledger.Genesis) { g.Version = 3 })
-	g := c.guardian()
-	c.advances(g)
-	c.signers = c.Keys[:3]
-	c.minute()
-	c.stops(g, "too few before protocol version 4")
-	books, err := os.ReadFile(g.at(booksFile))
-	c.ok(err)
-	if _, _, err := ledger.ReadBooks(bytes.NewReader(books), g.Genesis); err != nil {
-		t.Error(err)
 	}
 }

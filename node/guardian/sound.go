@@ -69,10 +69,6 @@ func (g *Guardian) unsound(c snapshot) string {
 	if g.skipsChecks(s) && !c.cert.Strong(s.Epoch()) {
 		return fmt.Sprintf("only %d members have approved the state root, which is too few for a guardian that skips checks", len(c.cert.Signatures))
 	}
-	// Releases up to 0.3.0 reject other snapshots, both in the guardian's directory and in coffer redeem.
-	if s.Version < replayRules && !c.cert.Strong(s.Epoch()) {
-		return fmt.Sprintf("only %d members have approved the state root, which is too few before protocol version %d", len(c.cert.Signatures), replayRules)
-	}
 	if why := g.checkPrices(s); why != "" {
 		return why
 	}
