@@ -7,9 +7,11 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 )
 
-// servedBeforeMigration lists the operations that concern the node itself. All others can rely on a protocol version
-// under which this release operates.
-var servedBeforeMigration = []string{"healthz", "readyz", "get-status", "get-genesis", "node", "vote-rules", "backup", "keys"}
+// servedBeforeMigration lists the operations that concern the node itself, and the downloads from which guardians learn
+// which payouts were planned. All others can rely on a protocol version under which this release operates.
+var servedBeforeMigration = []string{
+	"healthz", "readyz", "get-status", "get-genesis", "node", "vote-rules", "backup", "keys", "get-log", "get-books", "get-segment",
+}
 
 // awaitMigration answers with a retryable error while the node can only replay its ledger.
 func (s *server) awaitMigration(ctx huma.Context, next func(huma.Context)) {
