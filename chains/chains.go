@@ -146,7 +146,7 @@ type Cursor []byte
 // not keep it beyond the call.
 //
 // On ICP, Sequence also accepts the anchor of the first number of an asset's own sequence. It then
-// returns the next number of that sequence, and whether the protocol version uses it.
+// returns the next number of that sequence.
 type View struct {
 	Watched  Watched                                       // addresses of ours; nil: none
 	Anchors  []Anchor                                      // of batches that are not done

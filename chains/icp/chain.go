@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
@@ -51,9 +50,6 @@ type Chain struct {
 	placed      map[uint64]follow.Block // results of source.before since the last successful step
 	earlyTips   map[string]tip          // of tokens at their last errEarly, by canister
 	pausedUntil map[string]time.Time    // of isolated tokens that failed slowly, by canister
-
-	firstTip   atomic.Uint64            // time of the first tip of ICP's ledger that was read, in ns
-	currentFor atomic.Pointer[[]string] // the vaults for which a step has shown the ledger to be current
 
 	progress follow.Progress
 }

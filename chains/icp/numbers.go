@@ -54,10 +54,8 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 	for _, canister := range canisters {
 		b := c.book([]byte(canister))
 		b.isolated = alone && !b.native
-		soon, cancel := b.bound(ctx)
-		spent, err := b.recent(soon, senders)
-		cancel()
-		if !alone && (errors.Is(err, errStopped) && !b.native || b.concernsOnlyToken(ctx, err)) {
+		spent, err := b.recent(ctx, senders)
+		if !alone && errors.Is(err, errStopped) && !b.native {
 			continue
 		}
 		if err != nil {

@@ -15,17 +15,6 @@ import (
 
 func inToken(p *ledger.NumberedTx) { p.Token, p.Amount = token, fixed.New(1000) }
 
-// age lets a follower run for long enough to see whether its ledger is current.
-func (w *world) age(t *testing.T, e *eye) {
-	t.Helper()
-	if e.view.Sequence == nil {
-		e.view.Sequence = func(string) (uint64, bool) { return 1, true }
-	}
-	e.look(t)
-	w.pass(8 * time.Minute)
-	e.look(t)
-}
-
 func (w *world) failToken() {
 	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
 		if !strings.Contains(r.URL.Path, token) {
@@ -38,7 +27,7 @@ func (w *world) failToken() {
 
 // Two queued payouts were paid. An outdated ledger plans them again, in the other order.
 func TestOutdatedLedgerDoesNotRepeatPayoutsUnderSwappedNumbers(t *testing.T) {
-	for _, fails := range []string{"never", "before the start", "after the first step", "after eight minutes"} {
+	for _, fails := range []string{"never", "before the start", "after the first step"} {
 		t.Run("the token fails "+fails, func(t *testing.T) {
 			w := newWorld(t)
 			w.fund(t, icpnode.Token, vault, 100_0000_0000)
@@ -53,12 +42,9 @@ func TestOutdatedLedgerDoesNotRepeatPayoutsUnderSwappedNumbers(t *testing.T) {
 
 			again := map[string]ledger.Attempt{"icp": w.plan(1, 0, nil), "ckx": w.plan(2, 0, inToken)}
 			e := w.eye(t, anchor(again["icp"]), anchor(again["ckx"]))
-			e.view.Sequence = func(string) (uint64, bool) { return 3, true }
-			switch fails {
-			case "after the first step":
+			e.view.Sequence = givesNext(3)
+			if fails == "after the first step" {
 				e.look(t)
-			case "after eight minutes":
-				w.age(t, e)
 			}
 			if fails != "never" {
 				w.failToken()
@@ -83,8 +69,8 @@ func TestFenceStaysShutWhileATokenFails(t *testing.T) {
 	}
 	w.pass(5 * time.Second)
 	e := w.eye(t, anchor(w.plan(1, 0, nil)))
-	e.view.Sequence = func(string) (uint64, bool) { return 2, true }
-	if w.age(t, e); e.signsICP(t, 1, 2) {
+	e.view.Sequence = givesNext(2)
+	if e.look(t); e.signsICP(t, 1, 2) {
 		t.Fatal("setup: the fence is open")
 	}
 	w.failToken()
@@ -93,7 +79,7 @@ func TestFenceStaysShutWhileATokenFails(t *testing.T) {
 	}
 }
 
-// signsICP takes a few steps, and reports whether the signer would then pay ICP under a number.
+// signsICP takes a few steps, and reports whether the signer would then pay ICP under a shared number.
 func (e *eye) signsICP(t *testing.T, number, next uint64) bool {
 	t.Helper()
 	var o chains.Observations
@@ -101,7 +87,7 @@ func (e *eye) signsICP(t *testing.T, number, next uint64) bool {
 	for range 3 {
 		o, e.cursor, err = e.Watch(t.Context(), e.view, e.cursor)
 	}
-	if err != nil || o.Behind > 0 {
+	if err != nil || o.Behind > 0 || len(o.Unreadable) > 0 {
 		return false
 	}
 	var free []string
@@ -120,7 +106,7 @@ func (e *eye) signsICP(t *testing.T, number, next uint64) bool {
 func (w *world) outdatedEye(t *testing.T, next uint64) (*eye, ledger.Attempt) {
 	again := w.plan(1, 0, nil)
 	e := w.eye(t, anchor(again))
-	e.view.Sequence = func(string) (uint64, bool) { return next, true }
+	e.view.Sequence = givesNext(next)
 	return e, again
 }
 
@@ -243,7 +229,7 @@ func TestFirstReadingFromALaggingReplica(t *testing.T) {
 	e.look(t)
 	w.pass(10 * time.Minute) // The replica's certificate is too old from here on.
 	again := w.plan(1, 0, nil)
-	e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, func(string) (uint64, bool) { return 3, true }
+	e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, givesNext(3)
 	w.refusesRepeat(t, e, again, 3)
 }
 

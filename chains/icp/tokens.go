@@ -17,7 +17,8 @@ import (
 // or stall, and the canister can stop or misbehave. This should not hold up the other assets.
 //
 // A token with its own sequence of payment numbers is isolated: whatever goes wrong with it makes
-// only that token unreadable. legacy_tokens.go has the rules for a shared sequence.
+// only that token unreadable. A batch from before protocol version 5 has a number of the sequence that
+// all assets shared. It is followed in the same way, but the signer waits until every token is readable.
 
 const (
 	// tokenLead is how far a token's block may be dated after ICP's certified time before the token
@@ -152,7 +153,7 @@ func (c *Chain) addIsolated(ctx context.Context, s *source, o *chains.Observatio
 // concernsOnlyToken reports whether a call continues after an error about a canister. If the endpoint
 // itself has failed, the requests about ICP's ledger fail too.
 func (b *book) concernsOnlyToken(ctx context.Context, err error) bool {
-	return err != nil && !b.native && (b.isolated || b.c.isCurrent()) && ctx.Err() == nil
+	return err != nil && b.isolated && ctx.Err() == nil
 }
 
 // reportUnreadable adds the canisters that a step could not read to its observations.

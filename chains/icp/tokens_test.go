@@ -26,7 +26,7 @@ func TestTokenSubnetDoesNotStopICP(t *testing.T) {
 			w.fund(t, icpnode.Token, payee, 1)
 			w.pass(5 * time.Second)
 			e := w.eye(t)
-			w.age(t, e)
+			e.view.Sequence = givesNext(1)
 			var lastTip []byte
 			w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
 				if !asksFor(r, "icrc3_get_tip_certificate") {
@@ -55,7 +55,7 @@ func TestTokenSubnetDoesNotStopICP(t *testing.T) {
 			if o, _, err := e.Watch(t.Context(), e.view, e.cursor); err != nil || len(o.Inflows) != before+1 || len(o.Unreadable) != 1 {
 				t.Errorf("%d deposits after %d, unreadable: %v, %v", len(o.Inflows), before, o.Unreadable, err)
 			}
-			if _, err := e.Consumed(t.Context(), []string{ledger.NumberedAnchor(vault, 1)}); err != nil {
+			if _, err := e.Consumed(t.Context(), []string{ledger.NumberedAnchor(vault, icpNumbers+1)}); err != nil {
 				t.Errorf("payout numbers cannot be checked: %v", err)
 			}
 			if _, ok := errors.AsType[*chains.AssetError](e.VerifyTokens(t.Context())); !ok {
@@ -82,7 +82,8 @@ func TestTokenArchiveDoesNotStopICPPayouts(t *testing.T) {
 	}
 	w.pass(5 * time.Second)
 	e := w.eye(t)
-	w.age(t, e)
+	e.view.Sequence = givesNext(1)
+	e.look(t)
 	if err := w.Archive(icpnode.Token, 2); err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +94,7 @@ func TestTokenArchiveDoesNotStopICPPayouts(t *testing.T) {
 		http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
 		return true
 	})
-	number := []string{ledger.NumberedAnchor(vault, 1)}
+	number := []string{ledger.NumberedAnchor(vault, icpNumbers+1)}
 	for step := range 3 {
 		w.pass(time.Minute)
 		o := e.look(t)
@@ -109,7 +110,8 @@ func TestTokenBlockFromTheFutureDoesNotStopICP(t *testing.T) {
 	w.fund(t, icpnode.Token, payee, 1)
 	w.pass(5 * time.Second)
 	e := w.eye(t)
-	w.age(t, e)
+	e.view.Sequence = givesNext(1)
+	e.look(t)
 	w.Ahead(time.Hour)
 	w.fund(t, icpnode.Token, vault, 1)
 	w.pass(10 * time.Minute)

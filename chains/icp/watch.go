@@ -75,16 +75,13 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(at.Books[i].Canister), err)
 		}
 	}
-	c.recheck(v, steps)
 	var tokens sync.WaitGroup
 	for i := 1; i < len(steps); i++ {
 		tokens.Go(func() { errs[i] = steps[i].guard(func() error { return steps[i].askTip(ctx) }) })
 	}
 	tokens.Wait()
 	// The ICP ledger is queried last, because the blocks of tokens are reported at its heights.
-	if errs[0] = steps[0].askTip(ctx); errs[0] == nil {
-		c.firstTip.CompareAndSwap(0, steps[0].tip.time)
-	}
+	errs[0] = steps[0].askTip(ctx)
 	unreadable := map[string]error{} // by canister
 	for i, err := range errs {
 		if id := steps[i].id; i > 0 && errors.Is(err, errStopped) || steps[i].concernsOnlyToken(ctx, err) {
@@ -109,10 +106,6 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			o.Behind++
 			continue
 		}
-		if s.concernsOnlyToken(ctx, err) {
-			unreadable[string(s.id)] = err
-			continue
-		}
 		if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(s.id), err)
 		}
@@ -123,9 +116,6 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if more.Again > 0 {
 			o.Scanned = nil // A token's rescan has no height on the ICP ledger.
 		}
-		if s.concernsOnlyToken(ctx, more.Stuck) { // It stops the payouts of this token alone.
-			unreadable[string(s.id)], more.Again, more.Stuck = more.Stuck, 0, nil
-		}
 		o.Stuck = errors.Join(o.Stuck, more.Stuck)
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
@@ -133,9 +123,6 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	c.reportUnreadable(&o, unreadable)
 	for _, s := range steps[1:] {
 		o.StuckRescans = append(o.StuckRescans, s.stuckRescans()...)
-	}
-	if !steps[0].current.separate && !c.isCurrent() && c.showsCurrent(ctx, v, o, steps) {
-		c.currentFor.Store(&v.Vaults)
 	}
 	c.forget(v)
 	if err = c.fees(ctx, v, slices.Collect(maps.Keys(unreadable)), &o); err != nil {
@@ -228,8 +215,6 @@ func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 
 // askTip asks a ledger for its newest state.
 func (s *source) askTip(ctx context.Context) error {
-	ctx, cancel := s.bound(ctx)
-	defer cancel()
 	return retryLagging(ctx, func() (err error) {
 		s.tip, s.some, err = s.lookOnce(ctx, s.state.Next-min(s.state.Next, 1), atOnce)
 		switch started := len(s.state.Blocks) > 0; {

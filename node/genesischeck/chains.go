@@ -69,20 +69,6 @@ func checkNetworkMix(chains []ledger.ChainParam) error {
 		chains[main].Name, chains[other].Name, address.NetworkName(chains[other].CAIP2))
 }
 
-// leastSolanaMaxRate is more than twice the highest rent of a marker account, 897,840 lamports.
-const leastSolanaMaxRate = 2_000_000
-
-// checkSolanaRent rejects a MaxRate that would cut the rent of a marker account. Members attest the
-// rent as the tip, which the ledger limits to MaxRate before protocol version 4.
-func checkSolanaRent(c ledger.ChainParam, version uint64) error {
-	const rentExemptSince = 4
-	if c.Name != ledger.Solana || version >= rentExemptSince || c.MaxRate >= leastSolanaMaxRate {
-		return nil
-	}
-	rate := units.Of("MaxRate", c.Name, ledger.Listing{})
-	return fmt.Errorf("MaxRate is %s, but must be at least %s before protocol version %d: it also limits the rent that each transfer pays, so every sweep and payout would fail", rate.ShowUint(c.MaxRate), rate.ShowUint(leastSolanaMaxRate), rentExemptSince)
-}
-
 func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 	if err := checkNetwork(c); err != nil {
 		return err
@@ -99,7 +85,7 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 		return fmt.Errorf("RootKey must be a public key in DER, which has %d hex digits", 2*icpRootKeyBytes)
 	case c.Name == ledger.ICP && public != (c.CAIP2 == icpMainnet || c.CAIP2 == address.NamespaceICP+":"+icpMainKeyHash):
 		return fmt.Errorf("the main network has CAIP2 = '%s' and needs no RootKey, and any other network needs its own CAIP2 and RootKey", icpMainnet)
-	case c.Name != ledger.Solana && c.MinTip > c.MaxRate: // On Solana, MinTip is a rent, which checkSolanaRent covers.
+	case c.Name != ledger.Solana && c.MinTip > c.MaxRate: // On Solana, MinTip is a rent, which MaxRate does not limit.
 		return fmt.Errorf("MinTip is %s, but must not exceed MaxRate, which is %s", rate.ShowUint(c.MinTip), rate.ShowUint(c.MaxRate))
 	case ledger.IsEVM(c.Name) && 2*c.MinRate+c.MinTip > c.MaxRate:
 		return fmt.Errorf("twice MinRate plus MinTip is %s, which exceeds MaxRate, so no payout could ever be planned", rate.ShowUint(2*c.MinRate+c.MinTip))

@@ -7,7 +7,6 @@
 package genesischeck
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -46,7 +45,7 @@ func Check(g ledger.Genesis, now time.Time) error {
 	}
 	errs = append(errs, checkNetworkMix(g.Chains), checkWalletChain(g), checkEscrows(g))
 	for _, c := range g.Chains {
-		if err := cmp.Or(checkChain(c, g.Listing()), checkSolanaRent(c, g.Version)); err != nil {
+		if err := checkChain(c, g.Listing()); err != nil {
 			errs = append(errs, fmt.Errorf("chain %s: %w", c.Name, err))
 		}
 	}
@@ -100,7 +99,7 @@ func assetHint(a ledger.AssetParam, earlier ledger.Listing) string {
 // vote of one member. The ledger must not apply it, because it has to replay earlier votes.
 func CheckAddition(s *ledger.State, a ledger.Addition) error {
 	if a.Chain != nil {
-		return checkAddedChain(s.Chains, *a.Chain, s.Version)
+		return checkAddedChain(s.Chains, *a.Chain)
 	}
 	for _, c := range possibleChains(s, a.Asset.Chain) {
 		if err := checkAsset(*a.Asset, c); err != nil {
@@ -110,11 +109,11 @@ func CheckAddition(s *ledger.State, a ledger.Addition) error {
 	return nil
 }
 
-func checkAddedChain(listed []ledger.ChainParam, c ledger.ChainParam, version uint64) error {
+func checkAddedChain(listed []ledger.ChainParam, c ledger.ChainParam) error {
 	if slices.ContainsFunc(listed, func(old ledger.ChainParam) bool { return old.Name == c.Name }) {
 		return nil // A vote for Taproot addresses has to repeat the listed values, whatever they are.
 	}
-	if err := cmp.Or(checkChain(c, ledger.Listing{}), checkSolanaRent(c, version)); err != nil {
+	if err := checkChain(c, ledger.Listing{}); err != nil {
 		return fmt.Errorf("chain %s: %w", c.Name, err)
 	}
 	if checkNetworkMix(listed) != nil {

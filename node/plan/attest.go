@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // Statement is the content of an attestation that this member wants to make.
@@ -198,8 +197,6 @@ func largestByTurns(v *ledger.State, self ledger.MemberID, deposits []ledger.Inf
 // rosters that the member can sign. The member therefore attests only when the change waits for nobody else,
 // except for connected members, which may be restored too and would otherwise wait for this one.
 // It uses a time so old that it counts as present only until about the next tick, which starts the change.
-//
-// The condition for a change cannot be relaxed instead, because the rules of protocol version 1 are permanent.
 func clockOfReturn(v *ledger.State, w World) uint64 {
 	if !w.Returns || !w.CaughtUp || !w.Vouched || v.Next != nil || v.Opening != nil {
 		return 0
@@ -284,9 +281,6 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		if isEther(v, in.Fact) && etherHeight != 0 && in.Fact.Height != etherHeight {
 			continue // Other members would not attest the same fact.
 		}
-		if !v.Has(ledger.EtherDuringSweeps) {
-			in.Fact.Balance = fixed.Int{} // Older releases cannot read it.
-		}
 		if w.Screened != nil && !w.Screened[in.Fact.ID] {
 			continue // The deposit is withheld until it passes screening.
 		}
@@ -340,8 +334,8 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		} else if b.Spent.Block != s.Block && o.Left(b.Spent.Height, b.Spent.Block) {
 			say(ledger.KindUnmined, ledger.UnminedFact{Batch: b.ID, Block: b.Spent.Block})
 		}
-		if f := finalFact(v, b, body, s); s.Final && !v.FinalBreaks(f) {
-			say(ledger.KindFinal, f)
+		if s.Final {
+			say(ledger.KindFinal, finalFact(v, b, body, s))
 		}
 	}
 	for id := range v.Live.All() {
@@ -397,25 +391,20 @@ func sayNumbered(say func(ledger.Kind, any), v *ledger.State, b ledger.Batch, s 
 		if s.Attempt == b.Newest().K {
 			say(ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: s.Outcome, Fee: s.Fee})
 		}
-	case s.Final && informed && !v.FinalBreaks(final):
+	case s.Final && informed:
 		say(ledger.KindFinal, final)
 	case b.Spent == nil:
 		say(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Height: s.Height, Block: s.Block})
 	}
 }
 
-// finalFact returns the attestation for a final spend. Protocol version 1 cannot record a fee that a token
-// deducts from a transfer, so such a payment is unclear under it, as it is in release 0.1.0.
+// finalFact returns the attestation for a final spend.
 func finalFact(v *ledger.State, b ledger.Batch, body uint64, s chains.SeenSpend) ledger.FinalFact {
 	f := ledger.FinalFact{
 		Batch: b.ID, Body: body, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block,
 	}
 	o, _ := v.Outflows.Get(b.Outflows[0])
-	switch {
-	case s.Kept.IsZero():
-	case v.Version < 2:
-		f.Outcome = ledger.OutcomeUnclear
-	case o.Kind == ledger.OutflowSweep || o.Kind == ledger.OutflowMove:
+	if !s.Kept.IsZero() && (o.Kind == ledger.OutflowSweep || o.Kind == ledger.OutflowMove) {
 		f.Kept = &s.Kept
 	}
 	return f

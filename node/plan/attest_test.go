@@ -46,23 +46,14 @@ func expect(t *testing.T, what string, got []Statement, want ...ledger.Kind) {
 	}
 }
 
-// "Every member attests its clock each 500 ms while anything happens or its
-// clock is more than 2 s ahead of ledger time, else each 5 s."
+// A member attests its clock every 500 ms while anything happens. periodic_test.go covers the idle clocks.
 func TestPlanClock(t *testing.T) {
-	idle := running(t, beforeBundles) // periodic_test.go has the idle clocks of later versions
-	seat, _ := idle.State.Seats.Get(plantest.IDOf(idle.Keys[0]).String())
-	now := seat.Millis
-	for ms, says := range map[uint64]bool{0: false, 499: false, 501: false, 2_000: false, 2_001: true, 5_000: true} {
-		want := []ledger.Kind{}
-		if says {
-			want = append(want, ledger.KindClock)
-		}
-		expect(t, fmt.Sprint("idle, after ", ms), idle.plan(World{Clock: now + ms}), want...)
-	}
+	idle := running(t)
+	now := idle.State.Millis
 	expect(t, "without a clock", idle.plan(World{}))
 
 	busy, _ := paying(t)
-	seat, _ = busy.State.Seats.Get(plantest.IDOf(busy.Keys[0]).String())
+	seat, _ := busy.State.Seats.Get(plantest.IDOf(busy.Keys[0]).String())
 	expect(t, "busy, after 499", busy.plan(World{Clock: seat.Millis + 499}))
 	expect(t, "busy, after 500", busy.plan(World{Clock: seat.Millis + 500}), ledger.KindClock)
 	expect(t, "set back a little", busy.plan(World{Clock: seat.Millis - 2_000}))
@@ -593,17 +584,6 @@ func TestFault60_ManyDepositsInOneBlock(t *testing.T) {
 	ps, _ := c.State.PositionOf(id)
 	if len(ps) != 1 || ps[0].Collateral.String() != "700000" && ps[0].Supplied.String() != "700000" {
 		t.Errorf("positions %+v", ps)
-	}
-}
-
-// Under the first rules a sweep of which a token kept a part is unclear: as paid, all of it
-// would be credited. Seen failing without the case for them.
-func TestFinalFactByRules(t *testing.T) {
-	s := chains.SeenSpend{Outcome: ledger.OutcomePaid, Kept: fixed.New(5)}
-	for version, want := range map[uint64]ledger.Outcome{1: ledger.OutcomeUnclear, 2: ledger.OutcomePaid} {
-		if f := finalFact(&ledger.State{Version: version}, ledger.Batch{Outflows: []uint64{1}}, 0, s); f.Outcome != want || f.Kept != nil {
-			t.Errorf("rules %d: %+v", version, f)
-		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -30,30 +29,6 @@ func TestDustDelaysNoAttestation(t *testing.T) {
 	} {
 		if !slices.ContainsFunc(said, func(s Statement) bool { return s.Body == want }) {
 			t.Errorf("%s is not among %d statements", name, len(said))
-		}
-	}
-}
-
-// Under protocol version 2 the final fact of this sweep would halt all payouts, so members withhold it.
-func TestFinalFactThatWouldHaltIsKeptBack(t *testing.T) {
-	for version, says := range map[uint64]bool{2: false, 3: true} {
-		c := running(t, func(g *ledger.Genesis) { g.Version = version })
-		vault, _ := c.State.Vault(ledger.Ethereum, "gas")
-		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: vault.Address, Amount: fixed.MustParse("10000000000000000000")})
-		id := c.Open(plantest.WalletOf(t, plantest.LenderSeed))
-		for _, units := range []string{"1", "50000000", "50000000"} {
-			c.All(ledger.KindInflow, c.Inflow(id, "usdt.eth", units, "block-1"))
-		}
-		c.Tick(1000)
-		gas := c.Payment()
-		c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: gas.ID, Outcome: ledger.OutcomePaid, TxID: "gas", Height: 101, Block: "a"})
-		c.Tick(1000)
-		b := c.Payment()
-		seen := chains.Observations{Spends: []chains.SeenSpend{{
-			Anchor: b.Anchor, Batch: b.ID, Height: 102, Block: "b", Final: true, Outcome: ledger.OutcomePaid, TxID: "sweep", Kept: fixed.New(10_000),
-		}}}
-		if said := kinds(c.plan(see(ledger.Ethereum, seen))); slices.Contains(said, ledger.KindFinal) != says || !slices.Contains(said, ledger.KindSpent) {
-			t.Errorf("under rules %d a member says %v", version, said)
 		}
 	}
 }

@@ -32,10 +32,7 @@ const (
 // Before the cluster has keys, nothing can be paid and ledger time may be old, so any clock passes.
 func CheckClock(v *ledger.State, now time.Time) error {
 	d := now.Sub(time.UnixMilli(int64(v.Millis)))
-	ahead := clockTolerance
-	if v.Has(ledger.Bundles) {
-		ahead += (idleLagMillis - clockLagMillis) * time.Millisecond // Ledger time then lags that much more at rest.
-	}
+	const ahead = clockTolerance + (idleLagMillis-clockLagMillis)*time.Millisecond // Ledger time lags that much more at rest.
 	if v.Epoch().Number == 0 || d >= -clockTolerance && d <= ahead || v.Catching && d >= -clockCatchUp {
 		return nil
 	}

@@ -10,10 +10,9 @@ const (
 	clockBusyMillis = 500
 	// ClockIdleMillis is the interval between a member's clock attestations in an idle cluster.
 	ClockIdleMillis = 5_000
-	// clockLagMillis is how far a clock may be set back before it is attested again. Without bundles, it is
-	// also how far ledger time may fall behind before the member attests at the busy interval.
+	// clockLagMillis is how far a clock may be set back before it is attested again.
 	clockLagMillis = 2_000
-	// idleLagMillis is the latter limit with bundles.
+	// idleLagMillis is how far ledger time may fall behind before a member attests at the busy interval.
 	idleLagMillis = ClockIdleMillis + clockBusyMillis
 )
 
@@ -22,8 +21,6 @@ func busy(v *ledger.State) bool {
 	switch {
 	case v.Queue.Len() > 0 || v.SweepsPending() || escrowWorkDue(v):
 		return true
-	case !v.Has(ledger.Bundles):
-		return v.Live.Len() > 0
 	case v.Converting != nil || v.Added != nil && len(v.Added.Unaddressed) > 0:
 		return true // Each tick handles some of the accounts.
 	}
@@ -39,11 +36,7 @@ func busy(v *ledger.State) bool {
 // hurried reports whether a member with the given clock attests it at the busy interval. An extra state root
 // needs ledger time to advance.
 func hurried(v *ledger.State, clock uint64) bool {
-	lag := uint64(clockLagMillis)
-	if v.Has(ledger.Bundles) {
-		lag = idleLagMillis
-	}
-	return busy(v) || v.Rooting.Wanted || v.Next != nil || v.Epoch().Number == 0 || clock > v.Millis+lag
+	return busy(v) || v.Rooting.Wanted || v.Next != nil || v.Epoch().Number == 0 || clock > v.Millis+idleLagMillis
 }
 
 // clockDue reports whether a member attests its clock, given the one that the ledger has recorded from it.
@@ -53,11 +46,9 @@ func clockDue(v *ledger.State, recorded, clock uint64) bool {
 		return true // A recorded clock in the future would count until that time comes.
 	case hurried(v, clock):
 		return clock >= recorded+clockBusyMillis
-	case v.Has(ledger.Bundles):
-		// All members attest at the same moments, so that their entries share an approval and its sync.
-		return clock/ClockIdleMillis > recorded/ClockIdleMillis
 	}
-	return clock >= recorded+ClockIdleMillis
+	// All members attest at the same moments, so that their entries share an approval and its sync.
+	return clock/ClockIdleMillis > recorded/ClockIdleMillis
 }
 
 // awaitsClock reports whether a member holds back its statements until its next clock, which it does only if
@@ -68,7 +59,7 @@ func awaitsClock(v *ledger.State, seat ledger.Seat, w World, list []Statement) b
 		return !ledger.Periodic(s.Kind) || s.Kind == ledger.KindClock || s.Kind == ledger.KindPrice
 	}
 	// A member that attests no clock has nothing to wait for.
-	return v.Has(ledger.Bundles) && w.Clock != 0 && !slices.ContainsFunc(list, needed) && !hurried(v, w.Clock) && !confirming(v, seat, w)
+	return w.Clock != 0 && !slices.ContainsFunc(list, needed) && !hurried(v, w.Clock) && !confirming(v, seat, w)
 }
 
 // confirming reports whether the member sees a transfer that the heights it has attested do not make final.
@@ -85,8 +76,8 @@ func confirming(v *ledger.State, seat ledger.Seat, w World) bool {
 	return false
 }
 
-// Bundle returns the log entries for a list of statements: one that carries the periodic statements, if the
-// ledger accepts that, followed by the others. Both keep their order, so a height still precedes the facts
+// Bundle returns the log entries for a list of statements: one that carries the periodic statements, if there
+// are several, followed by the others. Both keep their order, so a height still precedes the facts
 // that rely on it.
 func Bundle(v *ledger.State, list []Statement) []Statement {
 	var parts []ledger.BundlePart
@@ -101,7 +92,7 @@ func Bundle(v *ledger.State, list []Statement) []Statement {
 		parts = append(parts, ledger.BundlePart{Kind: s.Kind, Body: ledger.Marshal(s.Body)})
 	}
 	// A node that is not a member yet attests only its clock, and may not send a bundle.
-	if !v.Has(ledger.Bundles) || len(parts) < 2 {
+	if len(parts) < 2 {
 		return list
 	}
 	return append([]Statement{{ledger.KindBundle, parts}}, others...)

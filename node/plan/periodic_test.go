@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -12,9 +11,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
-
-// beforeBundles changes a genesis to the last protocol version without bundles.
-func beforeBundles(g *ledger.Genesis) { g.Version = ledger.Bundles.Since() - 1 }
 
 // toBoundary advances ledger time to the next multiple of the idle interval.
 func (c cluster) toBoundary() { c.Tick(ClockIdleMillis - c.State.Millis%ClockIdleMillis) }
@@ -38,16 +34,12 @@ func TestIdleClocksCoincide(t *testing.T) {
 }
 
 func TestIdleClocksWhileAwaitingFinality(t *testing.T) {
-	spent := func(change ...func(*ledger.Genesis)) []Statement {
-		c, b := paying(t, change...)
-		c.toBoundary()
-		w := World{Clock: c.State.Millis + clockBusyMillis}
-		expect(t, "before the payment is in a block", c.plan(w), ledger.KindClock)
-		c.Some(3, ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Height: 213, Block: "block-2"})
-		return c.plan(w)
-	}
-	expect(t, "with bundles", spent())
-	expect(t, "without bundles", spent(beforeBundles), ledger.KindClock)
+	c, b := paying(t)
+	c.toBoundary()
+	w := World{Clock: c.State.Millis + clockBusyMillis}
+	expect(t, "before the payment is in a block", c.plan(w), ledger.KindClock)
+	c.Some(3, ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Height: 213, Block: "block-2"})
+	expect(t, "afterward", c.plan(w))
 }
 
 func TestHeightsAwaitTheClockOnlyWhenNothingNeedsThem(t *testing.T) {
@@ -74,8 +66,6 @@ func TestHeightsAwaitTheClockOnlyWhenNothingNeedsThem(t *testing.T) {
 
 	c, _ = paying(t)
 	expect(t, "during a payout", c.plan(World{Clock: c.State.Millis, Seen: bitcoinAt(300)}), ledger.KindHeight)
-	c = running(t, beforeBundles)
-	expect(t, "without bundles", c.plan(World{Clock: c.State.Millis, Seen: bitcoinAt(300)}), ledger.KindHeight)
 }
 
 func TestBundle(t *testing.T) {
@@ -97,9 +87,6 @@ func TestBundle(t *testing.T) {
 	expect(t, "one periodic statement", Bundle(c.State, []Statement{clock, fact}), ledger.KindClock, ledger.KindBalance)
 	expect(t, "two clocks", Bundle(c.State, []Statement{clock, clock, height}), ledger.KindBundle, ledger.KindClock)
 	expect(t, "too many parts", Bundle(c.State, slices.Repeat([]Statement{height}, ledger.MaxBundleParts+1)), ledger.KindBundle, ledger.KindHeight)
-	if got := Bundle(running(t, beforeBundles).State, list); !reflect.DeepEqual(got, list) {
-		t.Errorf("without bundles, the entries are %v", kinds(got))
-	}
 }
 
 // rest runs the members' attestors for two minutes in which blocks arrive every second, and returns the number
@@ -135,9 +122,9 @@ func TestClusterAtRest(t *testing.T) {
 	for _, members := range []int{4, 3} {
 		for _, skew := range [][]uint64{{0, 0, 0, 0}, {0, 30, 150, 400}, {1_900, 0, 0, 0}} {
 			t.Run(fmt.Sprint(members, " members, ahead by ", skew), func(t *testing.T) {
-				with, without := running(t).rest(members, skew), running(t, beforeBundles).rest(members, skew)
-				if 3*with > without {
-					t.Errorf("%d log entries with bundles, and %d without", with, without)
+				// Each member sends 24 clocks and 8 prices, and more clocks if it is far ahead.
+				if entries := running(t).rest(members, skew); entries > 75*members {
+					t.Errorf("%d log entries in two minutes", entries)
 				}
 			})
 		}
@@ -145,9 +132,7 @@ func TestClusterAtRest(t *testing.T) {
 }
 
 func TestMemberThreeSecondsAheadApprovesAtRest(t *testing.T) {
-	for name, change := range map[string]func(*ledger.Genesis){"without bundles": beforeBundles, "with bundles": func(*ledger.Genesis) {}} {
-		t.Run(name, func(t *testing.T) { running(t, change).rest(3, []uint64{3_000, 0, 0}) })
-	}
+	running(t).rest(3, []uint64{3_000, 0, 0})
 }
 
 func TestMembersAdvanceTimeForAnExtraRoot(t *testing.T) {

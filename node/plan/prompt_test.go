@@ -19,9 +19,9 @@ type solanaCluster struct {
 	height uint64
 }
 
-func sweepingSOL(t *testing.T, version uint64) *solanaCluster {
+func sweepingSOL(t *testing.T) *solanaCluster {
 	c := &solanaCluster{Cluster: plantest.Running(t, func(g *ledger.Genesis) {
-		g.Version, g.Wallets = version, nil
+		g.Wallets = nil
 		ledgerdriver.AddSolanaAndICP(g, ledgerdriver.Pool("", 100_000, g.Pools[0]), 10_000_000, 10_000)
 	})}
 	c.pass(15)
@@ -64,23 +64,22 @@ func (c *solanaCluster) anchors() (text string) {
 
 // A member that polls only after the others have settled the sweep must still learn that the balance has changed.
 func TestAPromptlySettledSweepStaysInTheView(t *testing.T) {
-	for version, want := range map[uint64][2]string{5: {"[prompt=false]", "[prompt=false]"}, ledger.NewestRules: {"[prompt=true]", "[prompt=true]"}} {
-		c := sweepingSOL(t, version)
-		b, open := c.Payment(), c.anchors()
-		if c.observe(b); !c.Batch(b.ID).Done {
-			t.Fatalf("protocol version %d: the sweep is not settled", version)
-		}
-		if c.pass(150); [2]string{open, c.anchors()} != want {
-			t.Errorf("protocol version %d: the view has %q before and %q after the settlement, want %q", version, open, c.anchors(), want)
-		}
-		if c.pass(40); c.anchors() != "" {
-			t.Errorf("protocol version %d: the view still has %s", version, c.anchors())
-		}
+	want := [2]string{"[prompt=true]", "[prompt=true]"}
+	c := sweepingSOL(t)
+	b, open := c.Payment(), c.anchors()
+	if c.observe(b); !c.Batch(b.ID).Done {
+		t.Fatal("the sweep is not settled")
+	}
+	if c.pass(150); [2]string{open, c.anchors()} != want {
+		t.Errorf("the view has %q before and %q after the settlement, want %q", open, c.anchors(), want)
+	}
+	if c.pass(40); c.anchors() != "" {
+		t.Errorf("the view still has %s", c.anchors())
 	}
 }
 
 func TestAFollowerThatMissedAnAttemptAttestsOnlyTheSpend(t *testing.T) {
-	c := sweepingSOL(t, ledger.NewestRules)
+	c := sweepingSOL(t)
 	first := c.Payment()
 	if c.pass(35); c.anchors() != "[prompt=false]" {
 		t.Fatalf("after a second attempt, the view has %s", c.anchors())
@@ -95,7 +94,7 @@ func TestAFollowerThatMissedAnAttemptAttestsOnlyTheSpend(t *testing.T) {
 
 // The Internet Computer comes before Solana, and has more payments to settle than fit into a round.
 func TestABurstOnOneChainHoldsUpNothingElse(t *testing.T) {
-	c := sweepingSOL(t, ledger.NewestRules)
+	c := sweepingSOL(t)
 	sweep, w := c.Payment(), plantest.WalletOf(t, 2)
 	paid := func(b ledger.Batch, tx int) chains.SeenSpend {
 		return chains.SeenSpend{Batch: b.ID, Final: true, Outcome: ledger.OutcomePaid, TxID: fmt.Sprint(tx), Height: c.height, Block: "x"}

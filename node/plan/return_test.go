@@ -17,74 +17,71 @@ import (
 )
 
 // A member restored from a backup receives new key shares after a vote. It attests a clock when the change
-// waits only for it, and it still comes last in the rosters of payouts. The test covers the first and the
-// newest protocol version, because a cluster keeps its version until it votes.
+// waits only for it, and it still comes last in the rosters of payouts.
 func TestRestoredMemberIsDealtIn(t *testing.T) {
-	for _, version := range []uint64{ledger.FirstRules, ledger.NewestRules} {
-		c := running(t, func(g *ledger.Genesis) { g.Version = version })
-		restored := plantest.IDOf(c.Keys[3])
-		tick := func(ms uint64) { // without the restored member
-			t.Helper()
-			for ; ms > 0; ms -= 500 {
-				at := c.State.Millis + 500
-				for i := range 3 {
-					c.Say(i, ledger.KindClock, ledger.Clock{Millis: at})
-				}
+	c := running(t)
+	restored := plantest.IDOf(c.Keys[3])
+	tick := func(ms uint64) { // without the restored member
+		t.Helper()
+		for ; ms > 0; ms -= 500 {
+			at := c.State.Millis + 500
+			for i := range 3 {
+				c.Say(i, ledger.KindClock, ledger.Clock{Millis: at})
 			}
 		}
-		w := World{Self: restored, Returns: true, CaughtUp: true, Vouched: true, Clock: 0}
-		borrower := plantest.WalletOf(t, plantest.HolderSeed)
-		id := c.Open(borrower)
-		c.Some(3, ledger.KindInflow, c.Inflow(id, "btc", "100000000", "block-1"))
-		c.Some(3, ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 212, Hash: "b"}})
-		tick(20_000)
-		expect(t, "nothing waits", c.plan(w))
-		p := ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "a restored node", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
-		c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
-		c.Some(3, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
-		tick(1_000)
-		if len(c.State.Changes) != 1 || c.State.Next != nil {
-			t.Fatalf("rules %d: %d changes wait, next %v", version, len(c.State.Changes), c.State.Next)
-		}
-		behind := w
-		behind.CaughtUp = false
-		expect(t, "behind the log", c.plan(behind))
-		unready := w
-		unready.Returns = false
-		expect(t, "without pre-parameters", c.plan(unready))
-		words := c.plan(w)
-		expect(t, "the change waits for it", words, ledger.KindClock)
-		if len(words) == 1 {
-			c.Say(3, words[0].Kind, words[0].Body)
-		}
-		expect(t, "it was heard", c.plan(w))
-		tick(1_000)
-		if c.State.Next == nil {
-			t.Fatalf("rules %d: the change has not begun: %s", version, c.State.WhyWaits(c.State.Changes[0]))
-		}
-		expect(t, "the change has begun", c.plan(w))
+	}
+	w := World{Self: restored, Returns: true, CaughtUp: true, Vouched: true, Clock: 0}
+	borrower := plantest.WalletOf(t, plantest.HolderSeed)
+	id := c.Open(borrower)
+	c.Some(3, ledger.KindInflow, c.Inflow(id, "btc", "100000000", "block-1"))
+	c.Some(3, ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 212, Hash: "b"}})
+	tick(20_000)
+	expect(t, "nothing waits", c.plan(w))
+	p := ledger.Proposal{Kind: ledger.ProposeRefresh, Text: "a restored node", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
+	c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+	c.Some(3, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
+	tick(1_000)
+	if len(c.State.Changes) != 1 || c.State.Next != nil {
+		t.Fatalf("%d changes wait, next %v", len(c.State.Changes), c.State.Next)
+	}
+	behind := w
+	behind.CaughtUp = false
+	expect(t, "behind the log", c.plan(behind))
+	unready := w
+	unready.Returns = false
+	expect(t, "without pre-parameters", c.plan(unready))
+	words := c.plan(w)
+	expect(t, "the change waits for it", words, ledger.KindClock)
+	if len(words) == 1 {
+		c.Say(3, words[0].Kind, words[0].Body)
+	}
+	expect(t, "it was heard", c.plan(w))
+	tick(1_000)
+	if c.State.Next == nil {
+		t.Fatalf("the change has not begun: %s", c.State.WhyWaits(c.State.Changes[0]))
+	}
+	expect(t, "the change has begun", c.plan(w))
 
-		tick(6_000)
-		g := c.State.Grammar()
-		for range 6 { // to cover different roster orders
-			c.Ask(borrower, address.Command{
-				Action: address.ActionWithdraw, Amount: g.Amount("btc", "1000000"), Pool: "btc", To: plantest.WalletOf(t, 99).ID, MaxFee: g.Amount("btc", "10000"),
-			})
-			tick(500)
+	tick(6_000)
+	g := c.State.Grammar()
+	for range 6 { // to cover different roster orders
+		c.Ask(borrower, address.Command{
+			Action: address.ActionWithdraw, Amount: g.Amount("btc", "1000000"), Pool: "btc", To: plantest.WalletOf(t, 99).ID, MaxFee: g.Amount("btc", "10000"),
+		})
+		tick(500)
+	}
+	paid := 0
+	for _, b := range c.Live() {
+		if b.Kind != ledger.BatchPay {
+			continue
 		}
-		paid := 0
-		for _, b := range c.Live() {
-			if b.Kind != ledger.BatchPay {
-				continue
-			}
-			paid++
-			if at := slices.Index(b.Newest().Roster, restored); at != 3 {
-				t.Errorf("rules %d: payout %d is to be signed by %v, the restored one is no. %d", version, b.ID, b.Newest().Roster, at)
-			}
+		paid++
+		if at := slices.Index(b.Newest().Roster, restored); at != 3 {
+			t.Errorf("payout %d is to be signed by %v, the restored one is no. %d", b.ID, b.Newest().Roster, at)
 		}
-		if paid == 0 {
-			t.Errorf("rules %d: payouts wait for a change of the committee", version)
-		}
+	}
+	if paid == 0 {
+		t.Error("payouts wait for a change of the committee")
 	}
 }
 

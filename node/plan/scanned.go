@@ -17,7 +17,7 @@ const (
 
 // Scanned returns the attestation of this member's scanned heights, if any differs from its last report.
 func Scanned(v *ledger.State, w World) []Statement {
-	if !v.Has(ledger.ScannedHeights) || !w.CaughtUp || !v.Epoch().Has(w.Self) {
+	if !w.CaughtUp || !v.Epoch().Has(w.Self) {
 		return nil
 	}
 	var reports []ledger.HeightReport
@@ -91,9 +91,6 @@ func awaitsCount(v *ledger.State, w ledger.Watch, f ledger.InflowFact, screened 
 // The ledger records the height of a batch's newest transaction only. An earlier one that confirmed is
 // covered too, because members report no height above the spend of an open batch.
 func FirstBlock(v *ledger.State, chain string) uint64 {
-	if !v.Has(ledger.ScannedHeights) {
-		return 0
-	}
 	height := BelowOpenBatches(v, chain, v.Scanned(chain))
 	if ledger.IsUTXO(chain) {
 		return lowerBy(height, ledger.WantedBlocksOn(chain))

@@ -97,19 +97,17 @@ func TestScannedHeightStaysBelowWhatTheLedgerLacks(t *testing.T) {
 }
 
 func TestScannedHeightsAreRare(t *testing.T) {
-	for version, want := range map[uint64]int{3: 0, ledger.NewestRules: 2} {
-		c := plantest.Running(t, func(g *ledger.Genesis) { g.Version = version })
-		reports := 0
-		for height := uint64(1_000); height < 1_144; height++ {
-			c.All(ledger.KindHeight, bitcoinAt(height))
-			o := readToTip(c)
-			reports += reportScanned(c, 0, o, nil)
-			o.Scanned.Height -= 145 // the search for a new account
-			reports += reportScanned(c, 0, o, nil)
-		}
-		if reports != want {
-			t.Errorf("version %d: %d reports in a day, want %d", version, reports, want)
-		}
+	c := plantest.Running(t)
+	reports := 0
+	for height := uint64(1_000); height < 1_144; height++ {
+		c.All(ledger.KindHeight, bitcoinAt(height))
+		o := readToTip(c)
+		reports += reportScanned(c, 0, o, nil)
+		o.Scanned.Height -= 145 // the search for a new account
+		reports += reportScanned(c, 0, o, nil)
+	}
+	if reports != 2 {
+		t.Errorf("%d reports in a day, want 2", reports)
 	}
 }
 

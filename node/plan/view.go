@@ -59,8 +59,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		view.Sequence = func(name string) (uint64, bool) {
 			vault, _, _ := strings.Cut(name, ":")
 			w, ours := vaults[vault]
-			sequence := ledger.AnchorSequence(name)
-			return v.NextNumber(w, sequence), ours && (sequence == 0 || v.Has(ledger.AssetSequences))
+			return v.NextNumber(w, ledger.AnchorSequence(name)), ours
 		}
 		view.Emptied = func(a, asset string) bool {
 			return v.RetiredAt(chain, a) && v.SenderOn(chain, vaults[a].Address).Holding(asset).Amount.IsZero()

@@ -65,7 +65,7 @@ type State struct {
 	Forked uint64 `cbor:"15,keyasint,omitempty"` // Bitcoin: until the best chain has this height, it is told that it left what was final
 
 	// First is the height at which the follower began, if that was above the chain's start. Search is the
-	// position of its search for missing coins. Both are unset before protocol version 4.
+	// position of its search for missing coins.
 	First  uint64  `cbor:"18,keyasint,omitempty"`
 	Search *Search `cbor:"19,keyasint,omitempty"`
 

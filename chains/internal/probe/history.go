@@ -20,14 +20,13 @@ func History(p ledger.ChainParam, cur chains.Cursor, best uint64, advice string,
 	needed := max(start, next-min(next, follow.Window))
 	if err := read(needed); err != nil {
 		if len(cur) == 0 {
-			advice += " From protocol version 4 on, a new node starts near the tip, so check again once it runs."
+			advice += " A new node starts near the tip, so check again once it runs."
 		}
 		return Fail(err, advice, "too little history: block %d, which the node needs, cannot be read", needed)
 	}
 	if needed > start {
 		if err := read(start); err != nil {
-			return Warn(err, "A rescan needs the blocks that it covers. A new data directory needs all blocks since then "+
-				"before protocol version 4, and only recent ones from version 4 on.",
+			return Warn(err, "A rescan needs the blocks that it covers. A new data directory needs only recent ones.",
 				"has block %d, but not block %d, where the node's history starts", needed, start)
 		}
 	}

@@ -31,8 +31,7 @@ var Class = &admission.Class{
 }
 
 var (
-	// ErrNoLog means that the server has no archive: it runs an older release, or its cluster has
-	// named no guardians.
+	// ErrNoLog means that the server has no archive, because its cluster has named no guardians.
 	ErrNoLog = errors.New("the server keeps no log archive")
 	// ErrBusy means that the server is at one of its limits, and that a later call may succeed.
 	ErrBusy = errors.New("the server is too busy to serve the log")

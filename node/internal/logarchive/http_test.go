@@ -51,7 +51,7 @@ func TestFetchTellsWhyThereIsNoPage(t *testing.T) {
 		t.Errorf("height 0: %v", err)
 	}
 	if _, err := fetchFrom(t, http.NotFoundHandler(), 1); !errors.Is(err, ErrNoLog) {
-		t.Errorf("older release: %v", err)
+		t.Errorf("no archive: %v", err)
 	}
 	busy := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTooManyRequests) })
 	if _, err := fetchFrom(t, busy, 1); !errors.Is(err, ErrBusy) {

@@ -323,7 +323,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	}
 	n.status[name] = st
 	n.tokens.note(name, o.Unreadable, time.Now())
-	if unread := n.tokens.outages(name, time.Now()); o.Fee != nil && unread != "" && n.View().Has(ledger.AssetSequences) {
+	if unread := n.tokens.outages(name, time.Now()); o.Fee != nil && unread != "" {
 		report := *o.Fee
 		report.Unread, o.Fee = unread, &report
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// GossipHints is the gossip kind that carries polling.Hints. Releases up to 0.2.0 drop it.
+	// GossipHints is the gossip kind that carries polling.Hints.
 	GossipHints byte = 17
 	hintsEvery       = 250 * time.Millisecond
 	// cursorBytesPerSecond bounds the disk writes for a table of balances: 5 MB are saved every five minutes.

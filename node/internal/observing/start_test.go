@@ -126,8 +126,8 @@ func (c *firstChain) Rescan(chains.Cursor, uint64) (chains.Cursor, error) {
 	return chains.Cursor("at the chain's start"), nil
 }
 
-func TestFollowerBeginsAtTheStartBeforeVersion4(t *testing.T) {
-	c := plantest.Running(t, func(g *ledger.Genesis) { g.Version = 3 })
+func TestFollowerBeginsAtTheStartWithoutScannedHeights(t *testing.T) {
+	c := plantest.Running(t)
 	synctest.Test(t, func(t *testing.T) {
 		chain := &firstChain{}
 		o := observerOf(t, c.State.Frozen(), &lateProof{}, chain, nil)

@@ -15,14 +15,13 @@ import (
 func TestUnreadableTokenGetsAGracePeriod(t *testing.T) {
 	const token = "usdc.icp"
 	for _, test := range []struct {
-		version uint64
-		outage  time.Duration
-		grace   bool
-	}{{ledger.NewestRules, time.Hour, true}, {ledger.NewestRules, 2 * time.Minute, false}, {4, time.Hour, false}} {
+		outage time.Duration
+		grace  bool
+	}{{time.Hour, true}, {2 * time.Minute, false}} {
 		c := plantest.Running(t, func(g *ledger.Genesis) {
 			pool := g.Pools[0]
 			pool.Asset = token
-			g.Version, g.Wallets, g.Pools = test.version, g.Wallets[1:], slices.Insert(g.Pools, 1, pool)
+			g.Wallets, g.Pools = g.Wallets[1:], slices.Insert(g.Pools, 1, pool)
 			g.Chains = append(g.Chains, ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1})
 			g.Assets = slices.Insert(g.Assets, 2,
 				ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000},

@@ -37,7 +37,7 @@ func (r Report) check(ctx context.Context, p Peer) config.CheckResult {
 	}
 	genesis := "same genesis"
 	if p.Genesis == (ledger.Hash{}) {
-		genesis = "genesis not reported (an older release, or a drill or recovery in progress)"
+		genesis = "genesis not reported (a drill or recovery in progress)"
 	}
 	c := config.CheckResult{Name: p.Name, Status: chains.Passed}
 	switch {

@@ -27,7 +27,7 @@ type Report struct {
 	Peers     []Peer      `json:"peers"`
 }
 
-// Differs reports whether a peer claims a genesis other than own. Older releases claim none.
+// Differs reports whether a peer claims a genesis other than own. A node in a drill or a recovery claims none.
 func Differs(own, claimed ledger.Hash) bool { return claimed != ledger.Hash{} && claimed != own }
 
 // Connection returns the value of client.Member.Connection for a peer.

@@ -79,8 +79,7 @@ type Assessment struct {
 }
 
 // Assess combines the reported obstacles with the ledger's record of who is online. gone lists the members that are
-// offline although the ledger cannot know it. A member that is online and reports nothing counts as able to sign,
-// because releases before 0.6.0 send no reports.
+// offline although the ledger cannot know it. A member that is online and reports nothing counts as able to sign.
 func Assess(v *ledger.State, gone []ledger.MemberID, reported map[ledger.MemberID][]client.Obstacle) Assessment {
 	a := Assessment{v, map[ledger.MemberID][]client.Obstacle{}}
 	explained := func(o client.Obstacle) bool { return o.Cause == Clock || o.Cause == Ledger }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// GossipKind is the gossip kind of a report. Releases before 0.6.0 drop it.
+	// GossipKind is the gossip kind of a report.
 	GossipKind byte = 18
 	// ReportEvery is the interval between a node's reports.
 	ReportEvery = 2 * time.Second

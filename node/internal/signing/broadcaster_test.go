@@ -147,6 +147,9 @@ func TestAnOutbidTransactionIsBroadcastOnlyAsAFallback(t *testing.T) {
 			setBaseFee(tc.rate)
 			c.All(ledger.KindFeeAbsurd, ledger.FeeAbsurd{Batch: first.ID})
 			c.Tick(1000)
+			if c.State.NeedsMigration() {
+				c.Migrate()
+			}
 
 			m := workertest.New(c, 0)
 			sigs := NewSignatures(m, workertest.Keystore(c, 0), nil)

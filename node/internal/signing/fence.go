@@ -176,7 +176,7 @@ func (w *Signer) checkView(v *ledger.State, b ledger.Batch) error {
 		return fmt.Errorf("this node's view of chain %s is not current: %s", b.Chain, why)
 	}
 	unreadable := w.Observer.Picture(b.Chain).Unreadable
-	if len(unreadable) > 0 && address.FamilyOf(b.Chain).TokenLedgers && v.Has(ledger.AssetSequences) && ledger.AnchorSequence(b.Anchor) == 0 {
+	if len(unreadable) > 0 && address.FamilyOf(b.Chain).TokenLedgers && ledger.AnchorSequence(b.Anchor) == 0 {
 		return fmt.Errorf("this node cannot read the transactions of %s, which shared its payment numbers with this batch", unreadable[0])
 	}
 	for _, id := range b.Outflows {

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha512"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -27,6 +28,8 @@ import (
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
+var icpLedgers = map[string]string{"icp": icpnode.ICP, "usdc.icp": icpnode.Token}
+
 // icpMember is a signer with a real ledger and adapter, on a network with ICP and one token.
 type icpMember struct {
 	*plantest.Cluster
@@ -36,6 +39,7 @@ type icpMember struct {
 	tokenFails atomic.Bool
 	nanos      atomic.Int64 // the network's clock
 	seen       chains.Observations
+	cursor     chains.Cursor
 }
 
 func (*icpMember) Blind(string) string { return "" }
@@ -52,9 +56,9 @@ func (m *icpMember) check(err error) {
 func newICPMember(t *testing.T, version uint64) *icpMember {
 	param := ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1}
 	m := &icpMember{Cluster: plantest.Running(t, func(g *ledger.Genesis) {
-		pool := g.Pools[0]
-		pool.Asset = "icp"
-		g.Version, g.Chains, g.Wallets, g.Pools = version, append(g.Chains, param), g.Wallets[1:], slices.Insert(g.Pools, 1, pool)
+		pool, token := g.Pools[0], g.Pools[0]
+		pool.Asset, token.Asset = "icp", "usdc.icp"
+		g.Version, g.Chains, g.Wallets, g.Pools = version, append(g.Chains, param), g.Wallets[1:], slices.Insert(g.Pools, 1, pool, token)
 		g.Assets = slices.Insert(g.Assets, 2,
 			ledger.AssetParam{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000},
 			ledger.AssetParam{ID: "usdc.icp", Symbol: "USDC", Decimals: 6, Chain: ledger.ICP, Token: icpnode.Token, Gas: 10_000, Stable: true})
@@ -64,7 +68,9 @@ func newICPMember(t *testing.T, version uint64) *icpMember {
 	var err error
 	m.network, err = icpnode.New(icpnode.Config{Seed: []byte("seed"), Now: now})
 	m.check(err)
-	m.check(m.network.SetFee(icpnode.ICP, 80_000)) // as the cluster's members estimate it
+	for _, canister := range icpLedgers {
+		m.check(m.network.SetFee(canister, 80_000)) // as the cluster's members estimate it
+	}
 	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		if m.tokenFails.Load() && strings.Contains(r.URL.Path, icpnode.Token) {
 			out.WriteHeader(http.StatusServiceUnavailable)
@@ -85,7 +91,7 @@ func newICPMember(t *testing.T, version uint64) *icpMember {
 func (m *icpMember) observe() {
 	m.nanos.Add(int64(5 * time.Second))
 	var err error
-	m.seen, _, err = m.chain.Watch(m.T.Context(), plan.ChainView(m.State, ledger.ICP), nil)
+	m.seen, m.cursor, err = m.chain.Watch(m.T.Context(), plan.ChainView(m.State, ledger.ICP), nil)
 	m.check(err)
 	m.All(ledger.KindHeight, []ledger.HeightReport{m.seen.Tip})
 	m.All(ledger.KindFee, []ledger.FeeReport{*m.seen.Fee})
@@ -121,24 +127,32 @@ func (m *icpMember) pay(b ledger.Batch) {
 	m.check(m.maySign(b))
 	m.send(b.Newest())
 	m.observe()
-	if len(m.seen.Spends) != 1 {
-		m.T.Fatalf("spends: %+v", m.seen.Spends)
+	if m.attest(); !m.Batch(b.ID).Done {
+		m.T.Fatalf("the batch is not settled by the spends %+v", m.seen.Spends)
 	}
-	s := m.seen.Spends[0]
-	m.All(ledger.KindFinal, ledger.FinalFact{Batch: s.Batch, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block})
 }
 
-// withdrawal deposits and sweeps ICP, and returns the planned withdrawal of a part of it.
-func (m *icpMember) withdrawal() ledger.Batch {
+// attest has every member attest what it plans from the last observation.
+func (m *icpMember) attest() {
+	for i, key := range m.Keys {
+		w := plan.World{Self: plantest.IDOf(key), CaughtUp: true, Seen: map[string]chains.Observations{ledger.ICP: {Spends: m.seen.Spends}}}
+		for _, s := range plan.Attestations(m.State, w) {
+			m.Say(i, s.Kind, s.Body)
+		}
+	}
+}
+
+// withdrawal deposits and sweeps an asset, and returns the planned withdrawal of a part of it.
+func (m *icpMember) withdrawal(asset string) ledger.Batch {
 	wallet := plantest.WalletOf(m.T, plantest.HolderSeed)
 	at, _ := m.State.AddressOf(m.Open(wallet), ledger.ICP, ledger.PurposeSupply)
-	for range 2 { // The first block has the height 0, which cannot be attested.
-		_, err := m.network.Fund(icpnode.ICP, at.PaidAt(), 100_0000_0000)
+	for _, canister := range []string{icpnode.ICP, icpnode.ICP, icpLedgers[asset]} { // The height 0 cannot be attested.
+		_, err := m.network.Fund(canister, at.PaidAt(), 100_0000_0000)
 		m.check(err)
 	}
 	m.observe()
-	m.All(ledger.KindPrice, []ledger.PriceReport{{Asset: "icp", Round: m.State.Time() / 15, Price: fixed.New(5_0000_0000), Observed: m.State.Millis}})
-	m.All(ledger.KindInflow, m.seen.Inflows[1].Fact)
+	m.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: m.State.Time() / 15, Price: fixed.New(5_0000_0000), Observed: m.State.Millis}})
+	m.All(ledger.KindInflow, m.seen.Inflows[2].Fact)
 	m.Tick(1000)
 	m.Tick(1000)
 	m.pay(m.Payment())
@@ -147,32 +161,100 @@ func (m *icpMember) withdrawal() ledger.Batch {
 	to, err := address.SplitCAIP10("icp:test:" + address.Principal(payee))
 	m.check(err)
 	g := m.State.Grammar()
-	m.Ask(wallet, address.Command{Action: address.ActionWithdraw, Amount: g.Amount("icp", "100000000"), Pool: "icp", To: to, MaxFee: g.Amount("icp", "100000")})
+	m.Ask(wallet, address.Command{Action: address.ActionWithdraw, Amount: g.Amount(asset, "100000000"), Pool: asset, To: to, MaxFee: g.Amount(asset, "100000")})
 	m.Tick(1000)
 	m.Tick(1000)
 	return m.Payment()
 }
 
 func TestICPIsPaidWhileATokenFails(t *testing.T) {
-	m := newICPMember(t, 5)
+	m := newICPMember(t, ledger.NewestRules)
 	m.tokenFails.Store(true)
-	b := m.withdrawal()
+	b := m.withdrawal("icp")
 	m.pay(b)
 	if o, _ := m.State.Outflows.Get(b.Outflows[0]); o.State != ledger.Paid || !slices.Equal(m.seen.Unreadable, []string{"usdc.icp"}) {
 		t.Errorf("the payout is %s, unreadable: %v", o.State, m.seen.Unreadable)
 	}
-	b.Anchor = ledger.NumberedAnchor(b.Newest().Numbered.Payer.Address, 7)
-	if m.signer.checkView(m.State, b) == nil {
-		t.Error("a batch from before the upgrade does not wait for the token")
+}
+
+// inFlight returns a withdrawal that a protocol version has planned, in a cluster that has migrated since if it had to.
+func inFlight(t *testing.T, version uint64, asset string) (*icpMember, ledger.Batch) {
+	m := newICPMember(t, version)
+	b := m.withdrawal(asset)
+	if m.State.NeedsMigration() {
+		m.Migrate()
 	}
+	return m, b
 }
 
 func TestSharedNumbersWaitForAFailingToken(t *testing.T) {
-	m := newICPMember(t, 4)
-	b := m.withdrawal()
+	m, b := inFlight(t, 4, "icp")
 	m.tokenFails.Store(true)
-	if _, _, err := m.chain.Watch(t.Context(), plan.ChainView(m.State, ledger.ICP), nil); err == nil || m.maySign(b) == nil {
+	if m.observe(); m.signer.checkView(m.State, b) == nil || m.signer.checkFence(t.Context(), m.State, b, []string{b.Anchor}) == nil {
 		t.Error("the token is left out")
+	}
+	m.tokenFails.Store(false)
+	m.observe()
+	m.pay(b)
+}
+
+func TestSharedNumberIsPaidOnceAcrossAMigration(t *testing.T) {
+	for _, version := range []uint64{2, 4} {
+		for asset := range icpLedgers {
+			for _, stage := range []string{"planned", "executed", "delayed"} {
+				t.Run(fmt.Sprint(version, " ", asset, " ", stage), func(t *testing.T) {
+					m := newICPMember(t, version)
+					b := m.withdrawal(asset)
+					if ledger.AnchorSequence(b.Anchor) != 0 {
+						t.Fatalf("%s is not in the shared sequence", b.Anchor)
+					}
+					if stage == "executed" {
+						m.send(b.Newest())
+					}
+					m.Migrate()
+					if stage == "delayed" { // The first envelope expires, and a retry pays under the same number.
+						m.nanos.Add(int64(10 * time.Minute))
+						m.Tick(uint64(m.nanos.Load())/1e6 - m.State.Millis)
+					}
+					m.payAll()
+					o, _ := m.State.Outflows.Get(b.Outflows[0])
+					if got := m.balance(o.To, asset); o.State != ledger.Paid || got != o.Net || m.State.HaltCause("") != "" {
+						t.Errorf("the payout of %s is %s, the payee has %s, halt %q", o.Net, o.State, got, m.State.HaltCause(""))
+					}
+					if o.Batch != b.ID {
+						t.Errorf("batch %d was planned, and batch %d paid", b.ID, o.Batch)
+					}
+				})
+			}
+		}
+	}
+}
+
+// balance returns what an account holds on the network.
+func (m *icpMember) balance(account, asset string) fixed.Int {
+	var height uint64
+	for range 2 { // A token's balance is read between two blocks of ICP.
+		var err error
+		height, err = m.network.Fund(icpnode.ICP, icpnode.Token, 1)
+		m.check(err)
+		m.observe()
+	}
+	held, err := m.chain.Custody(m.T.Context(), chains.View{Vaults: []string{account}}, m.cursor, chains.Ask{Asset: asset, Height: height - 1})
+	m.check(err)
+	return held.Amount
+}
+
+// payAll runs a few rounds in which the members attest what they see, and send whatever they may sign.
+func (m *icpMember) payAll() {
+	for range 5 {
+		m.observe()
+		for _, b := range m.Live() {
+			if b.Chain == ledger.ICP && b.Newest().Numbered.Expiry > uint64(m.nanos.Load())/1e6 && m.maySign(b) == nil {
+				m.send(b.Newest())
+			}
+		}
+		m.attest()
+		m.Tick(5000)
 	}
 }
 
@@ -180,9 +262,8 @@ func TestSharedNumbersWaitForAFailingToken(t *testing.T) {
 func TestFenceFindsAForgottenPayoutInEitherSequence(t *testing.T) {
 	for _, version := range []uint64{4, ledger.NewestRules} {
 		for _, sequence := range []uint64{0, ledger.TokenSequence("")} {
-			m := newICPMember(t, version)
+			m, b := inFlight(t, version, "icp")
 			m.tokenFails.Store(version > 4)
-			b := m.withdrawal()
 			forgotten := *b.Newest().Numbered
 			forgotten.Number = sequence + 3
 			m.send(ledger.Attempt{Numbered: &forgotten})
@@ -197,7 +278,7 @@ func TestFenceFindsAForgottenPayoutInEitherSequence(t *testing.T) {
 func TestFenceFindsAForgottenPayoutUnderASweepsNumber(t *testing.T) {
 	for _, version := range []uint64{4, ledger.NewestRules} {
 		m := newICPMember(t, version)
-		b := m.withdrawal()
+		b := m.withdrawal("icp")
 		o, _ := m.State.Outflows.Get(b.Outflows[0])
 		at, _ := m.State.AddressOf(o.Account, ledger.ICP, ledger.PurposeSupply)
 		height, err := m.network.Fund(icpnode.ICP, at.PaidAt(), 100_0000_0000)
@@ -213,6 +294,9 @@ func TestFenceFindsAForgottenPayoutUnderASweepsNumber(t *testing.T) {
 			t.Fatal("the sweep has not been planned")
 		}
 		m.send(ledger.Attempt{Numbered: &forgotten})
+		if m.State.NeedsMigration() {
+			m.Migrate()
+		}
 		m.observe()
 		if err := m.maySign(b); !errors.Is(err, ErrFence) {
 			t.Errorf("version %d repeats the payout: %v", version, err)

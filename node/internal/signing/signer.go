@@ -505,7 +505,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 		r.Parties = append(r.Parties, tss.PartyID(m))
 	}
 	if !j.Batch.MovesFunds() {
-		if r.Key.Curve == tss.Ed25519 && v.Has(ledger.FROSTTests) { // The test uses the protocol that will sign the payouts.
+		if r.Key.Curve == tss.Ed25519 { // The test uses the protocol that will sign the payouts.
 			r.Kind = tss.Frost
 		}
 		r.Digest = t[0].Signed()

@@ -270,20 +270,18 @@ func child(c *plantest.Cluster, in chains.ToSign) (sig [64]byte, recID byte) {
 }
 
 func TestNewEd25519SharesAreTestedWithFROST(t *testing.T) {
-	for version, ed25519 := range map[uint64]tss.Kind{5: tss.Sign, ledger.NewestRules: tss.Frost} {
-		c := plantest.Opened(t, func(g *ledger.Genesis) { g.Version = version })
-		c.Say(0, ledger.KindFlip, c.Flip())
-		w, kinds := NewSigner(signaturesOf(c, 0).Member, Needs{}), map[tss.Curve]tss.Kind{}
-		for _, b := range c.Live() {
-			ins, _, _ := signrules.Inputs(c.State, nil, b, b.Newest())
-			r, err := w.request(plan.Job{Batch: b, Attempt: b.Newest()}, tasksOf(ins, 3)[0], 0, b.Newest().Committee(0))
-			if err != nil {
-				t.Fatal(err)
-			}
-			kinds[r.Key.Curve] = r.Kind
+	c := plantest.Opened(t)
+	c.Say(0, ledger.KindFlip, c.Flip())
+	w, kinds := NewSigner(signaturesOf(c, 0).Member, Needs{}), map[tss.Curve]tss.Kind{}
+	for _, b := range c.Live() {
+		ins, _, _ := signrules.Inputs(c.State, nil, b, b.Newest())
+		r, err := w.request(plan.Job{Batch: b, Attempt: b.Newest()}, tasksOf(ins, 3)[0], 0, b.Newest().Committee(0))
+		if err != nil {
+			t.Fatal(err)
 		}
-		if kinds[tss.Ed25519] != ed25519 || kinds[tss.Secp256k1] != tss.Sign {
-			t.Errorf("protocol version %d: the shares are tested with %v", version, kinds)
-		}
+		kinds[r.Key.Curve] = r.Kind
+	}
+	if kinds[tss.Ed25519] != tss.Frost || kinds[tss.Secp256k1] != tss.Sign {
+		t.Errorf("the shares are tested with %v", kinds)
 	}
 }

@@ -34,7 +34,7 @@ func (n *Approver) Weigh(ctx context.Context, v *ledger.State, name string, chai
 			continue
 		}
 		ask := plan.AskOf(v, name, asset, k)
-		ask.Approximate = v.Has(ledger.ApproximateBalances)
+		ask.Approximate = true
 		ctx, cancel := context.WithTimeout(ctx, custodyTimeout)
 		h, err := chain.Custody(ctx, view, cursor, ask)
 		cancel()

@@ -107,3 +107,16 @@ func (c *Cluster) settlePayments() {
 		}
 	}
 }
+
+// Migrate has all members decide the newest protocol version, in a cluster that needs a migration.
+func (c *Cluster) Migrate() {
+	c.T.Helper()
+	s := c.State
+	d := ledger.RulesDecision{Change: ledger.RulesChange{Cluster: s.Cluster, Epoch: s.Epoch().Number, From: s.Version, To: ledger.NewestRules, Text: "test"}}
+	for _, k := range c.Keys {
+		d.Votes = append(d.Votes, d.Change.Vote(k, s.Millis+ledger.RulesVoteMillis))
+	}
+	if code := c.Run(ledger.Command{Rules: &d}); s.Version != ledger.NewestRules {
+		c.T.Fatalf("the cluster did not migrate: %s", code)
+	}
+}
