@@ -551,8 +551,8 @@ func (a *auditor) unpaid(id, batch uint64) error {
 		a.gone(o.Asset, a.part(id, batch, t.fee))
 	}
 	if asset.IsNative() && o.Account != "" {
-		var users fixed.Int // The user pays for a revert. Before protocol version 5, they also pay for the cancel of a payout that has lost its collateral.
-		if b, _ := a.s.reference.Batches.Get(batch); !a.signed[o.TxID].Cancels() || a.s.reference.Version < 5 && b.Cancel == "" && o.State == ledger.Refunded {
+		var users fixed.Int // The user pays for a revert.
+		if !a.signed[o.TxID].Cancels() {
 			users = o.MaxFee
 		}
 		a.goneAsGas(o, users)
@@ -560,14 +560,9 @@ func (a *auditor) unpaid(id, batch uint64) error {
 	return nil
 }
 
-// goneAsGas books the gas of a payout of ether. From protocol version 4 on, the float pays what exceeds
-// the user's part.
+// goneAsGas books the gas of a payout of ether. The float pays what exceeds the user's part.
 func (a *auditor) goneAsGas(o ledger.Outflow, users fixed.Int) {
-	gas := a.fees[o.TxID]
-	if a.s.reference.Version >= 4 {
-		gas = gas.Min(users)
-	}
-	a.gone(o.Asset, gas)
+	a.gone(o.Asset, a.fees[o.TxID].Min(users))
 }
 
 // gone is what a chain took and no client was charged for beforehand.
@@ -776,11 +771,11 @@ func (a *auditor) atRest() error {
 }
 
 // awaitingCap counts the payouts that wait for an outflow cap and do not expire, so they may wait for
-// hours (spec: outflows R-11). Before protocol version 4, only those that were cancelled do so.
+// hours (spec: outflows R-11).
 func awaitingCap(st *ledger.State) (n int) {
 	for id := range st.Queue.All() {
 		o, _ := st.Outflows.Get(id)
-		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && (st.ExpectedAfterCaps(o) != 0 || allowanceUsedUp(st, o)) {
+		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.ExpectedAfterCaps(o) != 0 || allowanceUsedUp(st, o) {
 			n++
 		}
 	}

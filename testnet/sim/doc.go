@@ -8,7 +8,7 @@
 // third parties send coins directly to the vaults. Members vote on payouts, on unattributed
 // balances and on the outcome of payouts that are on hold.
 //
-// From protocol version 5 on, Litecoin is a second UTXO chain, listed by the genesis or by vote. Its deposits
+// Litecoin is a second UTXO chain, listed by the genesis or by vote. Its deposits
 // share outpoints with Bitcoin's, and clients ask for payouts near its dust limit and to the other chain's addresses.
 //
 // A run can also have a rollup, whose token has the same address as the one on Ethereum. Its data fee

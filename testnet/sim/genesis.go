@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -134,10 +133,10 @@ func (s *sim) found() {
 		s.genesis.Params.OutageGraceSeconds = returnSeconds // The default would postpone reimbursements beyond the run.
 	}
 	twoChains := s.genesis
-	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
+	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 {
 		s.listNumbered(eth)
 	}
-	if (s.cfg.Chains != 2 || s.cfg.litecoin) && s.genesis.Version >= address.ChainOf(ledger.Litecoin).Rules {
+	if s.cfg.Chains != 2 || s.cfg.litecoin {
 		s.listLitecoin(btc)
 	}
 	if s.cfg.Rollup != "" {
@@ -147,7 +146,8 @@ func (s *sim) found() {
 		s.pools = append(s.pools, p.Asset)
 	}
 	s.listing = s.genesis.Listing()
-	if s.cfg.Chains == 0 && s.cfg.Seed%3 == 2 || s.cfg.Rollup != "" && s.cfg.Seed%2 == 1 {
+	old := s.genesis.Version < ledger.NewestRules-1 // It cannot list all chains.
+	if old || s.cfg.Chains == 0 && s.cfg.Seed%3 == 2 || s.cfg.Rollup != "" && s.cfg.Seed%2 == 1 {
 		s.additions, s.genesis = additions(twoChains, s.genesis), twoChains
 	}
 	s.reference = must(ledger.NewState(s.genesis))

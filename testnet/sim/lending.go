@@ -160,7 +160,7 @@ func (s *sim) fundLoan(cmd address.Command, collateral uint64) {
 // increased and replaced. A release must be refused, because no run lasts 90 days.
 func (c *client) lockBond(s *sim, v *ledger.State, acc ledger.Account) {
 	p, ok := s.anyPosition(v, c.account, func(p ledger.PositionView) fixed.Int { return p.Collateral })
-	if !ok || v.Version < 2 {
+	if !ok {
 		return
 	}
 	cmd := address.Command{Action: address.ActionLockBond, Pool: p.Pool, Member: v.Epoch().Members[s.rng.IntN(2)].ID}

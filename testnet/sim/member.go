@@ -155,7 +155,7 @@ func (m *member) clock() uint64 {
 
 func (m *member) turn() {
 	m.apply()
-	if m.s.err != nil {
+	if m.s.err != nil || m.state.NeedsMigration() {
 		return
 	}
 	m.observe()

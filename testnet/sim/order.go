@@ -154,8 +154,11 @@ func (s *sim) commit(raw []byte) {
 		}
 	}
 	for _, e := range r.Events {
-		if e.Name == "attempt" {
+		switch e.Name {
+		case "attempt":
 			s.reached(pointPlanned, s.members[s.log.leader], e.Batch)
+		case "rules":
+			s.rep.Upgrades++
 		}
 	}
 }

@@ -26,7 +26,7 @@ type Config struct {
 
 	Churn bool // members change the committee as fast as they can
 
-	Rules  uint64 // version with which the cluster begins; 0: the newest
+	Rules  uint64 // the genesis's protocol version; 0: the newest. A cluster that needs a migration begins with it.
 	Chains int    // 2: Bitcoin and Ethereum; 4: Solana and the Internet Computer too; 0: an even seed has four, an odd one two. All but 2 add Litecoin.
 
 	// Rollup is the kind of a further EVM network, or empty for none. With an odd seed members list it by vote.
@@ -35,6 +35,8 @@ type Config struct {
 
 	Escrows    bool // the genesis offers escrow loans, and clients take them
 	Custodians bool // the genesis has a share for custodians, and they take coins
+
+	upgradeAt int // the step at which members decide the newest protocol version; 0: never
 
 	litecoin bool     // adds Litecoin although Chains is 2
 	votes    float64  // how often members vote, percent of steps; 0: now and then
@@ -110,9 +112,10 @@ type Report struct {
 	Networks
 	Escrows
 	Custodians
-	Listed int // chains and assets that votes listed
-	Codes  map[ledger.Code]int
-	Head   ledger.Hash
+	Listed   int // chains and assets that votes listed
+	Upgrades int // of the protocol version
+	Codes    map[ledger.Code]int
+	Head     ledger.Hash
 }
 
 // Lending counts the lending operations that the auditor has verified.
@@ -164,7 +167,7 @@ func (t *Totals) Add(r Report) {
 		{&t.Cancels, r.Cancels}, {&t.Recoups, r.Recoups}, {&t.Votes, r.Votes}, {&t.Holds, r.Holds}, {&t.Gifts, r.Gifts}, {&t.Booked, r.Booked},
 		{&t.Variants, r.Variants}, {&t.Flips, r.Flips}, {&t.Wiped, r.Wiped}, {&t.Lies, r.Lies}, {&t.Twice, r.Twice}, {&t.Vanished, r.Vanished},
 		{&t.LitecoinCredited, r.LitecoinCredited}, {&t.LitecoinPaid, r.LitecoinPaid}, {&t.SharedOutpoints, r.SharedOutpoints},
-		{&t.Retries, r.Retries}, {&t.Restarts, r.Restarts}, {&t.Blamed, r.Blamed},
+		{&t.Retries, r.Retries}, {&t.Restarts, r.Restarts}, {&t.Blamed, r.Blamed}, {&t.Upgrades, r.Upgrades},
 		{&t.Liquidations, r.Liquidations}, {&t.WriteOffs, r.WriteOffs}, {&t.BondsLocked, r.BondsLocked}, {&t.Listed, r.Listed},
 		{&t.RollupCredited, r.RollupCredited}, {&t.RollupPaid, r.RollupPaid}, {&t.ExcessFees, r.ExcessFees}, {&t.Outages, r.Outages},
 		{&t.PaidDuringOutage, r.PaidDuringOutage}, {&t.TokensReturned, r.TokensReturned}, {&t.ReturnsFailed, r.ReturnsFailed},
@@ -299,6 +302,7 @@ func (s *sim) comeToRest() error {
 // random order.
 func (s *sim) turn() {
 	s.now += stepMillis
+	s.upgrade()
 	s.world.turn(s)
 	for _, f := range s.mail[s.step] {
 		f()

@@ -69,11 +69,18 @@ func TestSim(t *testing.T) {
 	})
 }
 
-// A cluster keeps running its protocol version after its nodes are upgraded, until the operators vote.
-func TestPreviousProtocolVersion(t *testing.T) {
-	for rules := series.Of(ledger.NewestRules-1, 3); rules < ledger.NewestRules; rules++ {
-		cover(t, []Config{{Seed: fixedSeed, Steps: long(*steps / 2), Rules: rules}}, func(all Totals) map[string]int {
-			return map[string]int{"payout": all.Paid, "numbered payout": all.NumberedPaid}
+func TestProtocolUpgrade(t *testing.T) {
+	t.Parallel()
+	length := long(*steps / 2)
+	for name, cfg := range map[string]Config{
+		"from the previous version, while paying": {Rules: ledger.NewestRules - 1, upgradeAt: length * 2 / 3},
+		"from the first version, without keys":    {Rules: ledger.FirstRules},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg.Seed, cfg.Steps = fixedSeed, length
+			cover(t, []Config{cfg}, func(all Totals) map[string]int {
+				return map[string]int{"upgrade": all.Upgrades, "payout": all.Paid, "numbered deposit": all.NumberedDeposits}
+			})
 		})
 	}
 }

@@ -57,6 +57,23 @@ func (m *member) decide() []plan.Statement {
 	return said
 }
 
+// upgrade commits the decision for the newest protocol version, once it is due and enough members are up.
+func (s *sim) upgrade() {
+	v := s.reference
+	due := v.NeedsMigration() || s.cfg.upgradeAt > 0 && s.step >= s.cfg.upgradeAt
+	d := ledger.RulesDecision{Change: ledger.RulesChange{Cluster: v.Cluster, Epoch: v.Epoch().Number, From: v.Version, To: ledger.NewestRules, Text: "upgrade"}}
+	if !due || !v.MayChangeRules(d.Change) {
+		return
+	}
+	for _, i := range s.voters() {
+		d.Votes = append(d.Votes, d.Change.Vote(s.members[i].key, v.Millis+ledger.RulesVoteMillis))
+	}
+	slices.SortFunc(d.Votes, func(a, b ledger.RulesVote) int { return slices.Compare(a.Member[:], b.Member[:]) })
+	if v.Decides(&d) {
+		s.commit(ledger.Marshal(ledger.Command{Rules: &d}))
+	}
+}
+
 func (s *sim) proposal() ledger.Proposal {
 	p := ledger.Proposal{Kind: ledger.ProposeSet, Text: fmt.Sprint("step ", s.step), Changes: []ledger.Change{{Pool: "btc"}}}
 	if s.chance(50) {
