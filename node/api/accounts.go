@@ -268,14 +268,12 @@ func (v view) autoReturn(id ledger.AccountID) *client.AutoReturn {
 
 // badAutoReturn says why the text of c would not have the automatic return that c asks for,
 // or returns "".
-func (v view) badAutoReturn(c *address.Command) string {
+func badAutoReturn(c *address.Command) string {
 	switch {
 	case c.OverpaymentTo != (address.CAIP10{}) && !c.AutoReturn:
 		return "overpaymentTo requires autoReturn"
 	case c.AutoReturn && c.Action != address.ActionOpenLoan:
 		return "autoReturn applies only to Open loan"
-	case c.AutoReturn && !v.Grammar().OffersAutoReturn():
-		return client.ErrNoAutoReturn.Error()
 	}
 	return ""
 }

@@ -139,10 +139,6 @@ func (v view) waitingShortfall(f ledger.Inflow, sighted []ledger.Sighted) *clien
 	if least, code := v.SweepLeast(f.Address, f.Asset); code != ledger.OK || !found.Less(least) {
 		return nil
 	}
-	// Before rules version 3 the pool's minimum applies to each deposit of a sweep.
-	if p, _ := v.Pools.Get(f.Asset); v.Version < 3 && f.Purpose == ledger.PurposeSupply && f.Amount.Less(p.Param.MinSupply) {
-		return v.shortfallAlone(f)
-	}
 	return TopUpShortfall(found, v.QuoteMinimumDeposit(f.Account, f.Asset, f.Purpose, sighted))
 }
 

@@ -34,7 +34,30 @@ type world struct {
 
 func serve(t *testing.T, c *apitest.Cluster) *world {
 	t.Helper()
-	srv := httptest.NewServer(documented(t, api.New(c, api.Config{History: c.History()})))
+	return serveBackend(t, c, c)
+}
+
+// serveOldLedger serves a cluster below protocol version 6, so that a test can create what a migration inherits.
+func serveOldLedger(t *testing.T, c *apitest.Cluster) *world {
+	t.Helper()
+	return serveBackend(t, c, oldLedger{c})
+}
+
+// oldLedger hides from the API that its ledger needs a migration. Log entries still run under the ledger's version.
+type oldLedger struct{ *apitest.Cluster }
+
+func (b oldLedger) View() *ledger.State {
+	v := b.Cluster.View()
+	if v.NeedsMigration() {
+		v = v.View()
+		v.Version = ledger.NewestRules
+	}
+	return v
+}
+
+func serveBackend(t *testing.T, c *apitest.Cluster, b api.Backend) *world {
+	t.Helper()
+	srv := httptest.NewServer(documented(t, api.New(b, api.Config{History: c.History()})))
 	t.Cleanup(srv.Close)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)

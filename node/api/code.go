@@ -135,7 +135,7 @@ var advice = map[ledger.Code]string{
 	ledger.ExpiryTooFar:        "the request expires too far in the future: create it again with an earlier expiry",
 	ledger.BorrowDisabled:      "borrowing is currently disabled",
 	ledger.BelowMin:            "the amount is below the minimum, or does not cover the fee",
-	ledger.SameAsset:           "the account's supply of an asset cannot back a loan of the same asset: withdraw it instead, or borrow against other collateral. Before protocol version 4, any supply of the asset prevents the loan",
+	ledger.SameAsset:           "the account's supply of an asset cannot back a loan of the same asset: withdraw it instead, or borrow against other collateral",
 	ledger.NoLiquidity:         "the pool does not have enough liquidity: request less, or wait for deposits or repayments",
 	ledger.BorrowCap:           "the pool's borrow cap would be exceeded: request less",
 	ledger.SupplyCap:           "the pool's supply cap would be exceeded",
@@ -187,7 +187,7 @@ var advice = map[ledger.Code]string{
 	unknownInflow:      "this node has no record of an attested deposit with this ID: specify the account to include deposits that are not attested yet",
 	unknownLiquidation: "this node has no record of a liquidation at this log index: another node may have a longer history",
 	unknownCertificate: "there is no certificate at or above this log index yet",
-	unknownProof:       "no proof is available yet: try again in a few seconds. A proof needs a certified state root that contains the account. That can take a minute before protocol version 6, or after the node has restarted",
+	unknownProof:       "no proof is available yet: try again in a few seconds. A proof needs a certified state root that contains the account. That can take a minute after the node has restarted",
 	unknownLogEntry:    "this node has not archived the log entry: another node or a guardian may have it",
 	unknownPath:        "the path does not exist: /openapi.json lists all paths",
 }

@@ -91,8 +91,6 @@ func (v view) renderCustody(action string, b *client.RenderRequest) error {
 	switch {
 	case action != address.ActionTakeCustody:
 		return nil
-	case !v.Has(ledger.Custodians):
-		return errors.New(v.requires(action, ledger.Custodians.Since()))
 	case b.Pool != "" && b.Pool != client.CustodyPool:
 		return errors.New("pool: custodians hold only bitcoin")
 	}

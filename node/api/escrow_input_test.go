@@ -79,19 +79,14 @@ func TestEscrow17_OpenEscrowNamesWhatIsWrong(t *testing.T) {
 
 func TestEscrow17_RenderNamesWhatIsWrong(t *testing.T) {
 	w := serveEscrows(t)
-	old := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))
 	const wif = "cNotAKeyButWhatAPrivateKeyLooksLike1111111111111111111"
 	r := w.ask()
-	for _, tc := range []struct {
-		at                    *world
-		key, collateral, want string
-	}{
-		{w.world, wif, "", "key: expected a public key"},
-		{w.world, "", "", "key: expected a public key"},
-		{w.world, r.Key, "usdt.eth", "always bitcoin"},
-		{old, r.Key, "btc", "requires protocol version 4"},
+	for _, tc := range []struct{ key, collateral, want string }{
+		{wif, "", "key: expected a public key"},
+		{"", "", "key: expected a public key"},
+		{r.Key, "usdt.eth", "always bitcoin"},
 	} {
-		status, h, p := tc.at.post("/v1/requests/render", client.RenderRequest{
+		status, h, p := w.post("/v1/requests/render", client.RenderRequest{
 			Action: "Open escrow", Signer: w.wallet.SignerBTC().ID().String(), Collateral: r.Collateral, CollateralPool: tc.collateral,
 			Amount: r.Amount, Pool: r.Pool, To: r.To, RefundTo: r.RefundTo, Key: tc.key, Blocks: r.Blocks,
 		})

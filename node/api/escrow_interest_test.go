@@ -67,14 +67,11 @@ func TestTheQuoteClosesAnEscrowLoanDespiteFastBlocks(t *testing.T) {
 func TestStatementsAddUpAcrossTheConversionToFixedRates(t *testing.T) {
 	for name, blocks := range map[string]uint64{"below the ceiling": 500, "above the ceiling": 1} {
 		t.Run(name, func(t *testing.T) {
-			w := serveEscrows(t, func(g *ledger.Genesis) { g.Version = 4 })
+			w := serveVariableRateEscrows(t)
 			w.GrantEscrow(w.open(w.ask()).id)
 			w.Mine("btc", blocks)
 			w.tickTo("2023-12-01")
-			if e := w.loan(); e.FixedRate != 0 || e.TotalDue != "" {
-				t.Errorf("under version 4: %+v", e)
-			}
-			w.Upgrade(5)
+			w.Upgrade(ledger.NewestRules)
 			w.Mine("btc", 1_000)
 			w.tickTo("2023-12-02")
 			debt := w.loan().Debt

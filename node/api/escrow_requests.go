@@ -21,8 +21,6 @@ func (v view) renderEscrow(c *address.Command, b *client.RenderRequest) (err err
 	switch {
 	case c.Action != address.ActionOpenEscrow:
 		return nil
-	case !v.Has(ledger.Escrows):
-		return errors.New(v.requires(address.ActionOpenEscrow, ledger.Escrows.Since()))
 	case b.CollateralPool != "" && b.CollateralPool != client.EscrowPool:
 		return errors.New("collateralPool: the collateral of an escrow loan is always bitcoin")
 	}

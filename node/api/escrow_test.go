@@ -23,7 +23,18 @@ type escrowWorld struct {
 
 func serveEscrows(t *testing.T, change ...func(*ledger.Genesis)) *escrowWorld {
 	t.Helper()
-	w := &escrowWorld{world: serve(t, apitest.NewWithKeys(t, append(change, apitest.WithEscrows)...))}
+	return withLender(t, serve(t, apitest.NewWithKeys(t, append(change, apitest.WithEscrows)...)))
+}
+
+// serveVariableRateEscrows serves a cluster of protocol version 4, whose escrow loans pay their pool's rate.
+func serveVariableRateEscrows(t *testing.T) *escrowWorld {
+	t.Helper()
+	return withLender(t, serveOldLedger(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 4 }, apitest.WithEscrows)))
+}
+
+func withLender(t *testing.T, served *world) *escrowWorld {
+	t.Helper()
+	w := &escrowWorld{world: served}
 	w.lender = check(w.client.Open(w.ctx, w.wallet.SignerETH()))(t).ID
 	w.Deposit(w.lender, "usdt.eth", ledger.PurposeSupply, 100_000_000_000)
 	w.Wait(0)

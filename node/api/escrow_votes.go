@@ -78,13 +78,11 @@ func (v view) escrowEffects(changes []ledger.Change) []string {
 		fmt.Sprintf("escrow loans: LTV limit %s, liquidation threshold %s, liquidation bonus %s; a liquidation collects interest of at most %s a year",
 			percent(p.EscrowLTV), percent(p.EscrowLT), percent(p.EscrowBonus-min(p.EscrowBonus, 10_000)), percent(p.EscrowRateBps)),
 	}
-	if v.Has(ledger.FixedRates) {
-		rate := "the rate of their pool at its optimal utilization, up to that limit"
-		if p.EscrowFixedRateBps != 0 {
-			rate = percent(p.EscrowFixedRateBps) + " a year"
-		}
-		lines = append(lines, "escrow loans: new ones pay "+rate+", which is fixed when they open")
+	rate := "the rate of their pool at its optimal utilization, up to that limit"
+	if p.EscrowFixedRateBps != 0 {
+		rate = percent(p.EscrowFixedRateBps) + " a year"
 	}
+	lines = append(lines, "escrow loans: new ones pay "+rate+", which is fixed when they open")
 	if slices.ContainsFunc(changes, ledger.Change.ChangesGuardians) && escrow.CheckGuardians(p.EscrowGuardians, p.EscrowQuorum) == nil {
 		fee := escrow.Terms{Guardians: p.EscrowGuardians, Quorum: p.EscrowQuorum, FeeRate: chain.MaxRate}.CollectionFee(1)
 		lines = append(lines, fmt.Sprintf("escrow loans: a liquidation needs %d of %d guardians and a fee of %s; if they do not sign before the exit height, lenders lose the loan",

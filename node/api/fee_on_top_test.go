@@ -58,40 +58,38 @@ func TestFeeOnTopForEveryAsset(t *testing.T) {
 
 // A fee that rises after the request was signed delays the payout, but never reduces it below the amount.
 func TestRisingFeeNeverPaysALinkShort(t *testing.T) {
-	for rules := uint64(1); rules <= ledger.NewestRules; rules++ {
-		w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = rules }))
-		by := w.wallet.SignerETH()
-		account, err := w.client.Open(w.ctx, by)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.Deposit(account.ID, "btc", ledger.PurposeSupply, 100_000_000)
-		a, err := w.client.PreparePayout(w.ctx, address.ActionWithdraw, by.ID(), "", client.Payout{Pool: "btc", Amount: "1000000", To: invoice})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if p, err := w.client.Preview(w.ctx, a); err != nil || p.MinNet != "1000000" {
-			t.Errorf("version %d: preview %+v, %v", rules, p, err)
-		}
-		r, err := w.client.Submit(w.ctx, by, a)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, step := range []struct {
-			rate  uint64
-			state ledger.OutflowState
-		}{{2_000, ledger.Queued}, {1_200, ledger.Paid}} {
-			w.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: step.rate}})
-			w.Settle()
-			if o, _ := w.View().Outflows.Get(r.Outflow); o.State != step.state || o.Net.Less(fixed.New(1_000_000)) {
-				t.Errorf("version %d at the rate %d: %s, paying %s", rules, step.rate, o.State, o.Net)
-			}
+	w := serve(t, apitest.NewWithKeys(t))
+	by := w.wallet.SignerETH()
+	account, err := w.client.Open(w.ctx, by)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Deposit(account.ID, "btc", ledger.PurposeSupply, 100_000_000)
+	a, err := w.client.PreparePayout(w.ctx, address.ActionWithdraw, by.ID(), "", client.Payout{Pool: "btc", Amount: "1000000", To: invoice})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p, err := w.client.Preview(w.ctx, a); err != nil || p.MinNet != "1000000" {
+		t.Errorf("preview %+v, %v", p, err)
+	}
+	r, err := w.client.Submit(w.ctx, by, a)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		rate  uint64
+		state ledger.OutflowState
+	}{{2_000, ledger.Queued}, {1_200, ledger.Paid}} {
+		w.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: step.rate}})
+		w.Settle()
+		if o, _ := w.View().Outflows.Get(r.Outflow); o.State != step.state || o.Net.Less(fixed.New(1_000_000)) {
+			t.Errorf("at the rate %d: %s, paying %s", step.rate, o.State, o.Net)
 		}
 	}
 }
 
 func TestFeeOnTopNeedsAFixedAmount(t *testing.T) {
-	w, account := openOnAllChains(t, ledger.NewestRules)
+	w, account := openOnAllChains(t)
 	signer := w.wallet.SignerETH().ID()
 	for _, r := range []client.RenderRequest{
 		{Action: address.ActionClaim, Pool: "btc", To: invoice},

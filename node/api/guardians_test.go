@@ -68,16 +68,6 @@ func TestOnlyNewValidHeartbeatsEnterTheLog(t *testing.T) {
 	}
 }
 
-func TestNoHeartbeatIsRelayedBeforeVersion5(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-		g.Version, g.Params.Guardians, g.Params.GuardianQuorum = 4, insuranceKeys[:1], 1
-	}))
-	w.postHeartbeat(w.heartbeat(0), http.StatusForbidden, 0)
-	if b := w.listedBonds(); b.BondWatch != nil {
-		t.Errorf("%+v", b.BondWatch)
-	}
-}
-
 func TestVotesShowTheCoverThatWouldFollow(t *testing.T) {
 	w := serveGuarded(t)
 	w.lockExternalBonds()

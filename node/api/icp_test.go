@@ -19,7 +19,6 @@ import (
 // explanation.
 func TestAccountsOnTheInternetComputer(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-		g.Version = 2
 		g.Chains = append(g.Chains, ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1})
 		g.Wallets = slices.DeleteFunc(slices.Clone(g.Wallets), func(id string) bool { return id == "icp:test" })
 		for _, a := range []ledger.AssetParam{

@@ -117,31 +117,3 @@ func TestPartialWriteOffIsExplained(t *testing.T) {
 		t.Errorf("%+v", x)
 	}
 }
-
-func TestHarmfulRequestIsNotLoggedUnderOlderRules(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 2 }))
-	id, signer := w.borrower(), w.wallet.SignerBTC()
-	open, err := w.client.PrepareLoan(w.ctx, signer.ID(), client.LoanTerms{
-		Collateral: "100000000", CollateralPool: "btc", Amount: "1000000000", Pool: "usdt.eth", To: w.wallet.SignerETH().ID().String(), RefundTo: signer.ID().String(),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	opened, err := w.client.Submit(w.ctx, signer, open)
-	if err != nil {
-		t.Fatal(err)
-	}
-	loan := opened.Account
-	a, err := w.client.PrepareLiquidation(w.ctx, signer.ID(), loan, client.Liquidation{Borrower: id, Debt: "usdt.eth", Collateral: "btc", Amount: "1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p, err := w.client.Preview(w.ctx, a); err != nil || p.Code != "NOT_ALLOWED" {
-		t.Errorf("the preview: %+v, %v", p, err)
-	}
-	height := w.View().Height
-	var refused *client.Problem
-	if _, err := w.client.Submit(w.ctx, signer, a); !errors.As(err, &refused) || refused.Code != "NOT_ALLOWED" || w.View().Height != height {
-		t.Errorf("%v; the log grew by %d", err, w.View().Height-height)
-	}
-}

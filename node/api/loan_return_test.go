@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"errors"
 	"net/http"
 	"testing"
 	"time"
@@ -65,16 +64,5 @@ func TestAutoReturnThroughTheAPI(t *testing.T) {
 		if r.State != client.ReturnComplete || r.To != to || r.Outflow == 0 {
 			t.Errorf("return to %s: %+v", to, r)
 		}
-	}
-}
-
-func TestAutoReturnNeedsRules3(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 2 }))
-	terms, render := returningTerms(w.wallet)
-	if _, err := w.client.PrepareLoan(w.ctx, w.wallet.SignerBTC().ID(), terms); !errors.Is(err, client.ErrNoAutoReturn) {
-		t.Errorf("the client: %v", err)
-	}
-	if status, _, r := w.post("/v1/requests/render", render); status != http.StatusBadRequest {
-		t.Errorf("the node: %d %v", status, r)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -20,16 +19,8 @@ func TestVotesOnLostPayoutsExplainTheirRejections(t *testing.T) {
 		}
 	}
 
-	old := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))
-	height := old.View().Height
-	rejected(old, debit, "requires protocol version 4")
-	rejected(old, record, "requires protocol version 4")
-	rejected(old, client.Proposal{Kind: "cancel", Text: "lost", Batch: 1, Outcome: "refund", Account: debit.Account}, "only for the kind debit")
-	if old.View().Height != height {
-		t.Error("a proposal of version 4 entered the log of version 3")
-	}
-
-	w := serve(t, apitest.NewWithKeys(t, func(*ledger.Genesis) {}))
+	w := serve(t, apitest.NewWithKeys(t))
+	rejected(w, client.Proposal{Kind: "cancel", Text: "lost", Batch: 1, Outcome: "refund", Account: debit.Account}, "only for the kind debit")
 	rejected(w, debit, "only during a disaster recovery")
 	rejected(w, record, "only during a disaster recovery")
 	w.Quench()

@@ -268,7 +268,7 @@ func TestLookupsTakeEverySpelling(t *testing.T) {
 // A linked wallet finds the account that it was linked to, also when somebody told
 // its owner to open another one.
 func TestALinkedWalletFindsItsAccount(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })) // allows a second account
+	w := serveOldLedger(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })) // allows a second account
 	id := w.borrower()
 	spare, err := client.NewWallet(w.wallet.Pin())
 	if err != nil {
@@ -295,11 +295,13 @@ func TestALinkedWalletFindsItsAccount(t *testing.T) {
 	if got := accounts(); got != id {
 		t.Errorf("the linked wallet finds %q, want %s", got, id)
 	}
-	second, err := w.client.Open(w.ctx, eth)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := accounts(); got != id+" "+second.ID {
+	own := address.AccountID(w.View().ClusterName(), eth.ID())
+	a = check(w.client.Prepare(w.ctx, address.Command{Action: address.ActionOpenAccount, Account: own, Signer: eth.ID()}))(t)
+	sig := check(eth.Sign(a.Text))(t)
+	check(w.Submit(w.ctx, ledger.Marshal(ledger.Command{Intent: &ledger.Intent{Scheme: eth.Scheme(), Text: a.Text, Signature: sig}})))(t)
+	second := hex.EncodeToString(own[:])
+	w.Upgrade(ledger.NewestRules)
+	if got := accounts(); got != id+" "+second {
 		t.Errorf("with two accounts it finds %q, want %s first", got, id)
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-func serveCapped(t *testing.T, version, hourlyUSDT uint64) *world {
+func serveCapped(t *testing.T, hourlyUSDT uint64) *world {
 	t.Helper()
 	return serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-		g.Version, g.Pools[1].CapHour = version, fixed.New(hourlyUSDT*1_000_000)
+		g.Pools[1].CapHour = fixed.New(hourlyUSDT * 1_000_000)
 	}))
 }
 
@@ -27,35 +27,33 @@ func (w *world) previewBorrow(account, units string) *client.Preview {
 }
 
 func TestAPayoutThatWaitsForACapHasAnExpectedTime(t *testing.T) {
-	for version, refunded := range map[uint64]bool{3: true, ledger.NewestRules: false} {
-		w := serveCapped(t, version, 10_000)
-		id := w.borrower()
-		borrow := func() uint64 {
-			return check(w.client.Borrow(w.ctx, w.wallet.SignerBTC(), id, client.Payout{Pool: "usdt.eth", Amount: "10000000000", To: payee}))(t).Outflow
-		}
-		if p := w.previewBorrow(id, "10000000000"); p.Code != "OK" || p.ExpectedAfterCaps != nil {
-			t.Errorf("with room: %s, expected at %v", p.Code, p.ExpectedAfterCaps)
-		}
-		borrow()
-		w.Settle()
-		expected := w.previewBorrow(id, "10000000000").ExpectedAfterCaps
-		if expected == nil || expected.Sub(time.UnixMilli(int64(w.View().Millis))).Round(5*time.Minute) != time.Hour {
-			t.Fatalf("version %d: expected at %v", version, expected)
-		}
-		why := check(w.client.Why(w.ctx, borrow()))(t)
-		if why.ExpectedAfterCaps == nil || !why.ExpectedAfterCaps.Equal(*expected) || !strings.Contains(why.WaitingFor[0].Need, expected.Format(time.RFC3339)) {
-			t.Errorf("version %d: the preview said %v, and why says %+v", version, expected, why)
-		}
-		if (why.Next != nil) != refunded {
-			t.Errorf("version %d: next is %+v", version, why.Next)
-		}
+	w := serveCapped(t, 10_000)
+	id := w.borrower()
+	borrow := func() uint64 {
+		return check(w.client.Borrow(w.ctx, w.wallet.SignerBTC(), id, client.Payout{Pool: "usdt.eth", Amount: "10000000000", To: payee}))(t).Outflow
+	}
+	if p := w.previewBorrow(id, "10000000000"); p.Code != "OK" || p.ExpectedAfterCaps != nil {
+		t.Errorf("with room: %s, expected at %v", p.Code, p.ExpectedAfterCaps)
+	}
+	borrow()
+	w.Settle()
+	expected := w.previewBorrow(id, "10000000000").ExpectedAfterCaps
+	if expected == nil || expected.Sub(time.UnixMilli(int64(w.View().Millis))).Round(5*time.Minute) != time.Hour {
+		t.Fatalf("expected at %v", expected)
+	}
+	why := check(w.client.Why(w.ctx, borrow()))(t)
+	if why.ExpectedAfterCaps == nil || !why.ExpectedAfterCaps.Equal(*expected) || !strings.Contains(why.WaitingFor[0].Need, expected.Format(time.RFC3339)) {
+		t.Errorf("the preview said %v, and why says %+v", expected, why)
+	}
+	if why.Next != nil {
+		t.Errorf("next is %+v", why.Next)
 	}
 }
 
 func TestARequestAboveTheCapIsToldTheLargestAmount(t *testing.T) {
 	// The collateral carries 37,500 USDT.
 	for hourly, want := range map[uint64]string{10_000: "10000 USDT", 50_000: "37500 USDT"} {
-		w := serveCapped(t, ledger.NewestRules, hourly)
+		w := serveCapped(t, hourly)
 		id := w.borrower()
 		for _, units := range []string{"60000000000", "600000000000"} { // The pool has less than the second.
 			if p := w.previewBorrow(id, units); p.Code != "OUTFLOW_CAP" || !strings.HasSuffix(p.Accepted, "The largest possible amount is currently "+want) {

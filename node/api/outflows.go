@@ -314,7 +314,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	case o.State == ledger.Queued || !bound || len(b.Attempts) == 0:
 		s.whyQueued(v, o, wait)
 		out.ExpectedAfterCaps = atOrNil(v.ExpectedAfterCaps(o))
-		if o.Account != "" && !v.keptForCap(out.WaitingFor) && !v.InDoubt(o) {
+		if o.Account != "" && !keptForCap(out.WaitingFor) && !v.InDoubt(o) {
 			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(v.RefundDue(o))}
 		}
 		if stopped {
@@ -482,11 +482,11 @@ func (v view) capWaiting(o ledger.Outflow) (client.Waiting, bool) {
 }
 
 // keptForCap reports whether a queued payout with these waits is safe from the refund, because it
-// waits only for an outflow cap. That rule came with the floors of the caps.
-func (v view) keptForCap(waits []client.Waiting) bool {
+// waits only for an outflow cap.
+func keptForCap(waits []client.Waiting) bool {
 	isCap := func(w client.Waiting) bool { return w.What == waitOutflowCap }
 	isOther := func(w client.Waiting) bool { return !isCap(w) && w.What != waitBoostedRound }
-	return v.Has(ledger.CapFloors) && slices.ContainsFunc(waits, isCap) && !slices.ContainsFunc(waits, isOther)
+	return slices.ContainsFunc(waits, isCap) && !slices.ContainsFunc(waits, isOther)
 }
 
 // exceedsHourlyCap reports whether the numbers of an OUTFLOW_CAP rejection are about the amount. The

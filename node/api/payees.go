@@ -26,30 +26,15 @@ func (v view) lostPayee(c *address.Command) string {
 	return ""
 }
 
-// preview returns the result that a request would have if it were posted to this node. Protocol versions 1
-// and 2 pay some addresses that nobody controls, and the node refuses these itself.
-func (v view) preview(q ledger.Request) (*ledger.State, ledger.RefusalRecord) {
-	if v.lostPayee(q.Command) != "" && !v.RefusesPayee(q) {
-		return v.State, ledger.RefusalRecord{Code: ledger.DestinationRefused}
-	}
-	return v.Preview(q)
-}
-
-// checkPayees returns the refusal of a request that the node keeps out of the log because of
-// where it pays. A payee that the ledger refuses is left to the ledger, which uses up the nonce.
+// checkPayees returns the refusal of a request that lacks consent to a doubtful payee.
+// A payee that nobody controls is left to the ledger, which uses up the nonce.
 func (s *server) checkPayees(v view, q ledger.Request, consent bool) error {
-	code, detail := ledger.DestinationRefused, v.lostPayee(q.Command)
-	if detail == "" {
-		doubt := client.WarningsOf(q.Command).PayeeDoubt
-		if doubt == "" || consent {
-			return nil
-		}
-		code, detail = doubtfulPayee, doubt+". If you are sure, submit the same request again with allowDoubtfulPayee"
-	} else if v.RefusesPayee(q) {
+	doubt := client.WarningsOf(q.Command).PayeeDoubt
+	if doubt == "" || consent || v.lostPayee(q.Command) != "" {
 		return nil
 	}
-	p := s.problem(code, "")
-	p.Detail, p.AsOf = detail, v.Height
+	p := s.problem(doubtfulPayee, "")
+	p.Detail, p.AsOf = doubt+". If you are sure, submit the same request again with allowDoubtfulPayee", v.Height
 	return s.withID(p, q.ID)
 }
 

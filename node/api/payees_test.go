@@ -55,9 +55,9 @@ func (w *world) signedWithoutConsent(cmd address.Command) (client.Action, client
 	return a, client.Submission{Text: a.Text, Signed: client.Signed{Scheme: by.Scheme(), Signature: signature}}
 }
 
-// openOnAllChains serves a cluster of a rules version, with an account of the wallet's Ethereum key.
-func openOnAllChains(t *testing.T, rules uint64) (*world, string) {
-	w := serve(t, apitest.NewWithKeys(t, apitest.WithSolanaAndICP, func(g *ledger.Genesis) { g.Version = rules }))
+// openOnAllChains serves a cluster with an account of the wallet's Ethereum key.
+func openOnAllChains(t *testing.T) (*world, string) {
+	w := serve(t, apitest.NewWithKeys(t, apitest.WithSolanaAndICP))
 	a, err := w.client.Open(w.ctx, w.wallet.SignerETH())
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func openOnAllChains(t *testing.T, rules uint64) (*world, string) {
 
 func TestDoubtfulPayeesNeedConsent(t *testing.T) {
 	for asset, at := range map[string]string{"sol": offCurve, "usdc.sol": offCurve, "icp": canister, "usdc.icp": canister} {
-		w, _ := openOnAllChains(t, ledger.NewestRules)
+		w, _ := openOnAllChains(t)
 		for way, cmd := range w.payingRequests(asset, at) {
 			a, sub := w.signedWithoutConsent(cmd)
 			if p, err := w.client.Preview(w.ctx, a); err != nil || !strings.Contains(p.PayeeDoubt, at) || !strings.Contains(p.PayeeNotice, "memo") {
@@ -90,30 +90,32 @@ func TestDoubtfulPayeesNeedConsent(t *testing.T) {
 
 // refusedWithoutConsent is a part of TestEveryRefusal.
 func refusedWithoutConsent(t *testing.T, reached map[ledger.Code]bool) {
-	w, _ := openOnAllChains(t, ledger.NewestRules)
+	w, _ := openOnAllChains(t)
 	_, sub := w.signedWithoutConsent(w.payingRequests("sol", offCurve)["withdraw"])
 	status, h, p := w.post("/v1/requests", sub)
 	w.problem(status, h, p, 422, "DESTINATION_DOUBTFUL")
 	reached["DESTINATION_DOUBTFUL"] = true
 }
 
-func TestNodesRefuseLostPayeesUnderOlderRules(t *testing.T) {
+func TestLostPayeesAreRefusedDespiteConsent(t *testing.T) {
 	ledgerAccount, _ := address.ParseICPAccount(icpLedger)
 	for _, tc := range []struct{ asset, at string }{
 		{"btc", base58.CheckEncode([]byte(strings.Repeat("x", 20)), 0x6f)}, {"usdt.eth", "0x1111111111111111111111111111111111111111"},
 		{"sol", "Stake11111111111111111111111111111111111111"}, {"usdc.sol", "TokenkegQfeZyiNwAJbNbGKPFXCWuBvf9Ss623VQ5DA"},
 		{"icp", ledgerAccount.ID}, {"usdc.icp", icpLedger},
 	} {
-		w, _ := openOnAllChains(t, 2)
+		w, _ := openOnAllChains(t)
 		for way, cmd := range w.payingRequests(tc.asset, tc.at) {
+			if cmd.Action == address.ActionLiquidate {
+				continue // Its borrower does not exist, which the ledger checks first.
+			}
 			a, sub := w.signedWithoutConsent(cmd)
 			if p, err := w.client.Preview(w.ctx, a); err != nil || p.Code != "DESTINATION_REFUSED" {
 				t.Errorf("preview of %s to %s: %+v, %v", way, tc.at, p, err)
 			}
-			height := w.View().Height
 			sub.AllowDoubtfulPayee = true
 			_, err := w.client.Post(w.ctx, sub)
-			if !client.IsCode(err, "DESTINATION_REFUSED") || !strings.Contains(err.Error(), "would be lost") || w.View().Height != height {
+			if !client.IsCode(err, "DESTINATION_REFUSED") || !strings.Contains(err.Error(), "would be lost") {
 				t.Errorf("%s to %s: %v", way, tc.at, err)
 			}
 		}
@@ -139,7 +141,7 @@ func TestTransactionsAreFoundAsWalletsShowThem(t *testing.T) {
 		{"icp", ledger.ICP, icpLedger + "/4711", "4711", "4712"},
 		{"usdc.icp", ledger.ICP, apitest.USDCLedger + "/4711", "4711", "4712"},
 	} {
-		w, account := openOnAllChains(t, ledger.NewestRules)
+		w, account := openOnAllChains(t)
 		hot, _ := w.View().Vault(ledger.Solana, address.RoleHot)
 		w.Say(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Solana, Address: hot.Address, Amount: fixed.New(10_000_000_000)})
 		w.Say(ledger.KindFee, []ledger.FeeReport{{Chain: ledger.ICP, Rate: 1}, {Chain: ledger.Solana, Rate: 100, Tip: 655_320}})
@@ -183,7 +185,7 @@ func TestTransactionsAreFoundAsWalletsShowThem(t *testing.T) {
 }
 
 func TestAnUnlistedTokenIsFoundByItsTransaction(t *testing.T) {
-	w, account := openOnAllChains(t, ledger.NewestRules)
+	w, account := openOnAllChains(t)
 	at, _ := w.View().AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
 	txid, seen := "0x"+strings.Repeat("ab", 32), time.Unix(1_600_000_000, 0).UTC()
 	w.Note(nil, nil, map[ledger.AccountID][]client.Sighting{

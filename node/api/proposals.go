@@ -29,8 +29,6 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		return nil, "add: a proposal of this kind cannot list a chain or an asset"
 	case p.Add == nil:
 		return nil, "add: the chain or asset to list is missing"
-	case v.Version < 2:
-		return nil, fmt.Sprintf("listing a chain or an asset requires protocol version 2, and this cluster runs version %d: run coffer vote rules %d first", v.Version, ledger.NewestRules)
 	}
 	out := &ledger.Addition{}
 	if p.Add.Chain != nil {
@@ -61,15 +59,8 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		if err := reread(p.Add.Pool, out.Pool); err != nil {
 			return nil, "pool: " + err.Error()
 		}
-		if out.Pool.HasFloors() && v.Version < ledger.CapFloors.Since() { // Earlier releases cannot decode them.
-			return nil, view{v}.requires("a pool with CapHourFloor or CapDayFloor", ledger.CapFloors.Since())
-		}
 	}
 	switch {
-	case out.Chain != nil && v.Version < address.ChainOf(out.Chain.Name).Rules:
-		return nil, view{v}.requires(address.NetworkTitle(out.Chain.Name, ""), address.ChainOf(out.Chain.Name).Rules)
-	case out.OfNetworks() && !v.Has(ledger.EVMNetworks): // Earlier releases cannot decode these keys.
-		return nil, view{v}.requires("a further EVM network, or an asset with PricedAs,", ledger.EVMNetworks.Since())
 	case kind == ledger.ProposeChain && (out.Chain == nil || out.Asset != nil || out.Pool != nil):
 		return nil, "add: expected a chain, without an asset or a pool"
 	case kind == ledger.ProposeAsset && (out.Chain != nil || out.Asset == nil || out.Pool == nil):
@@ -163,12 +154,9 @@ func recordsLostPayout(p ledger.Proposal) bool {
 }
 
 // lostPayout brings the transaction ID of such a proposal into its chain's spelling, or explains why the
-// proposal cannot be made. No earlier protocol version's log may contain it.
+// proposal cannot be made.
 func (v view) lostPayout(p ledger.Proposal) (why string) {
 	a := p.Act
-	if !v.Has(ledger.SinglePayment) {
-		return v.requires("recording a payout of a lost history", ledger.SinglePayment.Since())
-	}
 	asset, _ := v.Asset(a.Asset)
 	if o, ok := v.Outflows.Get(a.Outflow); ok {
 		asset, _ = v.Asset(o.Asset)

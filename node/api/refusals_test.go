@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +29,7 @@ var unreachable = map[ledger.Code]string{
 	ledger.Insolvent:       "of the vote to socialise a loss",
 	ledger.BadParam:        "of votes",
 	ledger.NotArrived:      "of votes",
+	ledger.Limit:           "needs a ledger that is full of accounts, escrows or objections, which the ledger's tests set up",
 	ledger.GasUnknown:      "of payouts that wait",
 	ledger.Broken:          "our own mistake: a request that reaches it is a bug, and the ledger's tests plant one",
 }
@@ -55,11 +55,15 @@ type scene struct {
 
 func newScene(t *testing.T, reached map[ledger.Code]bool, c *apitest.Cluster) *scene {
 	t.Helper()
-	s := &scene{world: serve(t, c), reached: reached}
+	return sceneOf(reached, serve(t, c))
+}
+
+func sceneOf(reached map[ledger.Code]bool, w *world) *scene {
+	s := &scene{world: w, reached: reached}
 	if s.wallet != nil {
 		var err error
 		if s.grammar, err = s.client.Grammar(s.ctx); err != nil {
-			t.Fatal(err)
+			s.t.Fatal(err)
 		}
 	}
 	return s
@@ -230,7 +234,7 @@ func TestEveryRefusal(t *testing.T) {
 	}
 	reached := map[ledger.Code]bool{}
 	for _, f := range []func(*testing.T, map[ledger.Code]bool){
-		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
+		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedAfterAQuench, refusedByTheNode,
 		refusedWithoutConsent, refusedToLeaveDust, refusedUntilFinal,
 	} {
 		f(t, reached)
@@ -246,7 +250,7 @@ func TestEveryRefusal(t *testing.T) {
 }
 
 func refusedToLeaveDust(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules }))
+	s := newScene(t, reached, apitest.NewWithKeys(t))
 	btc := s.wallet.SignerBTC()
 	id := s.account(btc, "btc", 100_000_000)
 	s.account(s.wallet.SignerETH(), "usdt.eth", 100_000_000_000)
@@ -501,7 +505,7 @@ func refusedToLiquidate(t *testing.T, reached map[ledger.Code]bool) {
 }
 
 func refusedByADeficit(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 })) // Later, bad debt leaves no deficit.
+	s := sceneOf(reached, serveOldLedger(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))) // Later, bad debt leaves no deficit.
 	btc, eth, p2tr := s.wallet.SignerBTC(), s.wallet.SignerETH(), s.wallet.SignerP2TR()
 	id, lender := s.account(btc, "btc", 100_000_000), s.account(eth, "usdt.eth", 100_000_000_000)
 	insurer := s.account(p2tr, "btc", 1_000_000_000)
@@ -526,6 +530,7 @@ func refusedByADeficit(t *testing.T, reached map[ledger.Code]bool) {
 	if _, err := s.liquidate(id, "max"); err != nil {
 		t.Fatal(err)
 	}
+	s.Upgrade(ledger.NewestRules)
 	p, _ := s.View().Pools.Get("usdt.eth")
 	if p.Deficit.IsZero() || !p.Frozen {
 		t.Fatalf("no loss to share: %+v", p)
@@ -563,17 +568,6 @@ func refusedByWallets(t *testing.T, reached map[ledger.Code]bool) {
 	s.refuse(refusal{name: "twice", account: id, by: btc, co: spare.SignerETH(), cmd: link, code: ledger.AccountLinked})
 	do(btc, nil, address.Command{Action: address.ActionRequirePayoutList, On: true})
 	s.refuse(refusal{name: "borrow", account: id, by: btc, cmd: s.borrow("1000000000"), code: ledger.DestinationNotList})
-}
-
-// refusedWhileFull fills the ledger with as many open outflows as it takes. Only rules 1 and 2
-// have this limit for all assets together.
-func refusedWhileFull(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 2 }))
-	btc, eth := s.wallet.SignerBTC(), s.wallet.SignerETH()
-	id := s.account(btc, "btc", 100_000_000)
-	s.account(eth, "usdt.eth", 100_000_000_000)
-	s.Fill(ledger.MaxOpenOutflows)
-	s.refuse(refusal{name: "borrow", account: id, by: btc, cmd: s.borrow("1000000000"), code: ledger.Limit, free: true, limit: strconv.Itoa(ledger.MaxOpenOutflows), found: strconv.Itoa(ledger.MaxOpenOutflows)})
 }
 
 // refusedByTheNode are the API's own words: the ledger never hears of these.
@@ -620,8 +614,9 @@ func refusedByTheNode(t *testing.T, reached map[ledger.Code]bool) {
 	get("UNKNOWN_LIQUIDATION", "/v1/liquidations/1")
 	get("UNKNOWN_CERTIFICATE", "/v1/certificates/999999")
 	get("UNKNOWN_LOG_ENTRY", "/v1/log?from=1")
-	older := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 }))                          // It has no extra roots.
-	status, h, p := older.world.get("/v1/accounts/" + older.account(older.wallet.SignerBTC(), "btc", 100_000_000) + "/proof") // opened after the last root
+	other := newScene(t, reached, apitest.NewWithKeys(t))
+	other.account(other.wallet.SignerETH(), "btc", 0)
+	status, h, p := other.world.get("/v1/accounts/" + other.account(other.wallet.SignerBTC(), "btc", 0) + "/proof") // opened after the last root
 	want("UNKNOWN_PROOF", status, h, p)
 
 	dir := filepath.Join(t.TempDir(), "history")

@@ -43,9 +43,6 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 		return nil, s.notLogged(v, r, intent, refused)
 	}
 	id, account := r.ID, accountID(r.Command)
-	if why := v.Shield(r); why != "" {
-		return nil, s.withID(s.shielded(v, why), id)
-	}
 	if err := s.checkPayees(v, r, in.Body.AllowDoubtfulPayee); err != nil {
 		return nil, err
 	}
@@ -151,7 +148,6 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 		if about = in.Scheme; v.TakesScheme(in.Scheme, q.Signer.Namespace) {
 			about = in.Co.Scheme
 		}
-		about = v.unsupported(about)
 	case ledger.Halted:
 		about = "the cluster has no keys yet"
 	case ledger.AccountExists, ledger.UnknownAccount:

@@ -59,13 +59,6 @@ type postReply struct {
 	Body     client.Request
 }
 
-// shielded is the answer to a request that would harm a cluster under older rules.
-func (s *server) shielded(v view, why string) *client.Problem {
-	p := s.problem(ledger.NotAllowed, "")
-	p.Detail, p.AsOf = why, v.Height
-	return p
-}
-
 // flight is one text on its way through Submit. Whoever posts it meanwhile
 // waits for the same one.
 type flight struct {
@@ -200,14 +193,6 @@ func (v view) early(q ledger.Request, code ledger.Code) bool {
 	}
 	acc, exists := v.account(accountID(q.Command))
 	return v.Early(q) || exists && acc.Nonce == q.Nonce
-}
-
-// unsupported names a scheme that the cluster rejects, with the cause if that is its protocol version.
-func (v view) unsupported(scheme string) string {
-	if scheme == address.SchemeICDelegation && !v.Has(ledger.ICDelegation) {
-		return v.requires(scheme, ledger.ICDelegation.Since())
-	}
-	return scheme
 }
 
 // getInput asks for one request.
@@ -388,7 +373,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
 	c.AutoReturn = b.AutoReturn || c.Unsigned
-	if why := v.badAutoReturn(c); why != "" {
+	if why := badAutoReturn(c); why != "" {
 		return nil, s.problem(ledger.Malformed, why)
 	}
 	feePool, paid := b.Pool, c.To
@@ -434,7 +419,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	if err != nil { // the text is well-formed, and coins may not go where it says
 		return nil, s.problem(ledger.DestinationRefused, err.Error())
 	}
-	if _, refused := v.preview(q); refused.Code == ledger.DestinationRefused {
+	if _, refused := v.Preview(q); refused.Code == ledger.DestinationRefused {
 		return nil, s.refusal(v, q, refused, "")
 	}
 	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: v.payeeWarnings(c, b)}
@@ -443,7 +428,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	}
 	if b.Scheme = typed.Scheme(b.Scheme); b.Scheme != "" {
 		if !v.TakesScheme(b.Scheme, signer.Namespace) {
-			return nil, s.problem(ledger.SchemeUnsupported, v.unsupported(b.Scheme))
+			return nil, s.problem(ledger.SchemeUnsupported, b.Scheme)
 		}
 		if b.Scheme == address.SchemeEIP712 {
 			data, ok := g.TypedData(signer, c)
@@ -489,10 +474,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	if c.Command == nil {
 		return nil, s.problem(ledger.Malformed, "render the message again: "+err.Error())
 	}
-	state, refused := v.preview(c)
-	if v.Shield(c) != "" {
-		state, refused = v.State, ledger.RefusalRecord{Code: ledger.NotAllowed}
-	}
+	state, refused := v.Preview(c)
 	after, code := view{state}, refused.Code
 	out := client.Preview{Code: string(code), Limit: refused.Limit, Found: refused.Found, PayeeWarnings: client.WarningsOf(c.Command)}
 	out.AsOf = v.Height

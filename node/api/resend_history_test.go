@@ -9,12 +9,12 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// needsReceipts selects the last protocol version under which a late deposit does not revive its loan.
+// needsReceipts selects the last protocol version that prunes a loan without keeping its terms.
 func needsReceipts(g *ledger.Genesis) { g.Version = 5 }
 
 // A receipt is the one message that is meant to be executed again, so its first result does not answer a restoration.
 func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, needsReceipts))
+	w := serveOldLedger(t, apitest.NewWithKeys(t, needsReceipts))
 	w.borrower()
 	terms, _ := returningTerms(w.wallet)
 	receipt, err := w.client.PrepareUnsignedLoan(w.ctx, terms)
@@ -30,6 +30,7 @@ func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
 		return ok
 	}
 	w.Wait(10 * 24 * time.Hour)
+	w.Upgrade(ledger.NewestRules)
 	w.Deposit(loan.ID, "btc", ledger.PurposeSupply, 10_000_000)
 	w.Say(ledger.KindClock, ledger.Clock{Millis: w.View().Millis + 600_000}) // The cluster resumes after ten minutes.
 	if exists() || !w.View().Catching {
@@ -48,12 +49,13 @@ func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
 }
 
 func TestPollingReportsTheRestorationAndNotTheFirstOpening(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, needsReceipts))
+	w := serveOldLedger(t, apitest.NewWithKeys(t, needsReceipts))
 	w.borrower()
 	terms, _ := returningTerms(w.wallet)
 	receipt := check(w.client.PrepareUnsignedLoan(w.ctx, terms))(t)
 	loan := check(w.client.SubmitUnsigned(w.ctx, receipt))(t)
 	w.Wait(10 * 24 * time.Hour)
+	w.Upgrade(ledger.NewestRules)
 	w.Deposit(loan.ID, "btc", ledger.PurposeSupply, 10_000_000)
 
 	release := w.Stall()

@@ -130,7 +130,7 @@ func (v view) findAddress(q string, add func(client.Find)) {
 		for _, id := range v.loansOf(a, address.LoanID) {
 			add(client.Find{Kind: "loan", ID: id, Account: id, Wallet: a.String()})
 		}
-		for _, id := range v.escrowsOf(a) {
+		for _, id := range v.loansOf(a, address.EscrowID) {
 			add(client.Find{Kind: kindEscrow, ID: id, Account: id, Wallet: a.String()})
 		}
 	}
@@ -367,16 +367,8 @@ func (s *server) wallet(_ context.Context, v view, in *walletInput) (*client.Wal
 		Wallet:   wallet.String(),
 		Accounts: append([]string{}, v.accountsOf(wallet)...),
 		Loans:    append([]string{}, v.loansOf(wallet, address.LoanID)...),
-		Escrows:  v.escrowsOf(wallet),
+		Escrows:  v.loansOf(wallet, address.EscrowID),
 	}, nil
-}
-
-// escrowsOf returns the accounts of the escrow loans that a wallet signed.
-func (v view) escrowsOf(wallet address.CAIP10) []ledger.AccountID {
-	if !v.Has(ledger.Escrows) {
-		return nil
-	}
-	return v.loansOf(wallet, address.EscrowID)
 }
 
 // loansOf returns the accounts of one kind of loan that a wallet signed, in the order of their

@@ -132,7 +132,7 @@ func (v view) seatsEffects(p ledger.Proposal) []string {
 		wait := fmt.Sprintf("it receives key shares after a quarantine of %s", time.Duration(v.Params.AdmitSeconds)*time.Second)
 		if c.Urgent {
 			wait = "it receives key shares immediately, without a quarantine"
-		} else if v.Has(ledger.LastingCover) && v.Params.TheftCoverBps > 0 {
+		} else if v.Params.TheftCoverBps > 0 {
 			wait += ", and waits for its external bond if the cover limit needs it, unless it replaces an offline member"
 		}
 		out = append(out, fmt.Sprintf("members: add %s, operated by %s, ID %s; %s", c.In.Name, c.In.Operator, c.In.ID, wait))

@@ -59,7 +59,7 @@ var meanings = map[string]string{
 	"debtSymbol":              "The symbol of the debt asset.",
 	"debtValue":               "The value of the debt, in USD with 8 decimals.",
 	"decimals":                "The asset's number of decimals. One whole coin is 10^decimals base units.",
-	"deficit":                 "The loss that has not been covered yet, in base units. From protocol version 4, bad debt is charged at once, so this is mainly a loss of custody.",
+	"deficit":                 "The loss that has not been covered yet, in base units. Bad debt is charged at once, so this is mainly a loss of custody.",
 	"epoch":                   "The epoch number.",
 	"events":                  "The events, in the order in which they happened.",
 	"expires":                 "The time at which the proposal expires unless it has passed.",

@@ -114,7 +114,7 @@ func (s *server) returnQuote(_ context.Context, v view, in *holdingInput) (*clie
 	if err != nil {
 		return nil, err
 	}
-	code, why := v.returnObstacle(in.ID, h.Chain, h.Address, h.Token)
+	code, why := v.ReturnObstacle(in.ID, h.Chain, h.Address, h.Token)
 	out := &client.ReturnQuote{TokenHolding: h, Code: string(code), Detail: why, Fees: []client.ReturnFee{}}
 	for _, a := range v.Assets {
 		if _, pool := v.Pools.Get(a.ID); !pool || a.Chain != h.Chain {
@@ -131,21 +131,10 @@ func (s *server) returnQuote(_ context.Context, v view, in *holdingInput) (*clie
 	return out, nil
 }
 
-// returnObstacle is ReturnObstacle for a cluster of any protocol version.
-func (v view) returnObstacle(account ledger.AccountID, chain, at, token string) (ledger.Code, string) {
-	if !v.Has(ledger.TokenReturns) {
-		return ledger.NotAllowed, v.requires("Returning a token", ledger.TokenReturns.Since()) + "."
-	}
-	return v.ReturnObstacle(account, chain, at, token)
-}
-
 // renderReturn sets the fields that only Return token has, and suggests a maximum fee if b has none.
 func (v view) renderReturn(c *address.Command, b *client.RenderRequest) error {
 	if c.Action != address.ActionReturnToken {
 		return nil
-	}
-	if !v.Has(ledger.TokenReturns) {
-		return errors.New(v.requires(c.Action, ledger.TokenReturns.Since()))
 	}
 	a, _ := v.Asset(b.Pool)
 	if !ledger.IsEVM(a.Chain) {
@@ -178,7 +167,7 @@ func (v view) renderReturn(c *address.Command, b *client.RenderRequest) error {
 // returnAdvice explains why a return is rejected. It returns "" if the usual explanation of the code applies.
 func (v view) returnAdvice(c *address.Command, code ledger.Code) string {
 	a, _ := v.Asset(c.Pool)
-	if obstacle, why := v.returnObstacle(accountID(c), a.Chain, c.From.Address, c.Token); obstacle == code {
+	if obstacle, why := v.ReturnObstacle(accountID(c), a.Chain, c.From.Address, c.Token); obstacle == code {
 		return why
 	}
 	switch {
@@ -253,5 +242,5 @@ func (v view) unlistedAdvice(chain string) string {
 
 func (v view) returnsTokens(c ledger.ChainParam) bool {
 	_, hasCoin := v.Native(c.Name)
-	return v.Has(ledger.TokenReturns) && ledger.IsEVM(c.Name) && !c.NoReturns && hasCoin
+	return ledger.IsEVM(c.Name) && !c.NoReturns && hasCoin
 }

@@ -123,17 +123,6 @@ func TestARejectedReturnIsExplained(t *testing.T) {
 	}
 }
 
-func TestAReturnNeedsProtocolVersion4(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))
-	account := check(w.client.Open(w.ctx, w.wallet.SignerETH()))(t).ID
-	at := w.SendUnlisted(account, "eth", 1)
-	q := check(w.client.QuoteReturn(w.ctx, account, client.TokenHolding{Chain: "eth", Address: at, Token: apitest.UnlistedToken}))(t)
-	_, _, p := w.post("/v1/requests/render", client.RenderRequest{Action: address.ActionReturnToken, Pool: "usdt.eth", Signer: w.wallet.SignerETH().ID().String()})
-	if q.Code != "NOT_ALLOWED" || !strings.Contains(q.Detail, "version 4") || !strings.Contains(p["detail"].(string), "version 4") || w.chain("eth").TokenReturns {
-		t.Errorf("quote %+v, rendering %v", q, p)
-	}
-}
-
 func TestATokenIsAskedOnlyAboutTheAccountsOwnAddresses(t *testing.T) {
 	w, account := onBase(t)
 	other := check(w.client.Open(w.ctx, w.wallet.SignerBTC()))(t).ID

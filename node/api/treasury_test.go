@@ -100,19 +100,6 @@ func TestTreasuryVotePaysAccounts(t *testing.T) {
 	}
 }
 
-func TestNewVotesNeedProtocolVersion4(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))
-	const reason = "requires protocol version 4, and this cluster runs version 3"
-	for _, s := range []client.Setting{
-		{Pool: "btc", Name: "cap_hour_floor"}, {Pool: "btc", Name: "cap_day_floor"}, {Name: "float_discount_bps"}, {Pool: "eth", Name: "min_tip"},
-	} {
-		s.Value = "100"
-		w.expectRefusal(client.Proposal{Kind: "set", Changes: []client.Setting{s}}, s.Name+" "+reason)
-	}
-	w.expectRefusal(client.Proposal{Kind: "treasury", Pool: "btc", Grants: []client.Grant{{Account: w.borrower(), Amount: "1"}}}, reason)
-	w.expectRefusal(listingWithFloor(), reason)
-}
-
 func listingWithFloor() client.Proposal {
 	return client.Proposal{Kind: "asset", Text: "test", Add: &client.Addition{
 		Asset: map[string]any{"ID": "usdc.eth", "Symbol": "USDC", "Decimals": 6, "Chain": "eth", "Token": "0xe7f1725E7734CE288F8367e1Bb143E90bb3F0512", "Gas": 65_000},

@@ -19,8 +19,6 @@ func (v view) renderSigner(c *address.Command, b client.RenderRequest) (err erro
 		return nil
 	case c.Action != address.ActionOpenLoan || b.Signer != "" || b.Nonce != nil:
 		return errors.New("salt applies only to Open loan, and replaces signer and nonce")
-	case !v.Grammar().OffersUnsignedLoans():
-		return client.ErrNoUnsignedLoans
 	}
 	salt, err := typed.Hex(b.Salt, len(c.Salt))
 	if err != nil {

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -27,9 +26,6 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 		} else if b.Passed != 0 && subject.Mergeable() {
 			return nil, c.problem(ledger.NotAllowed, "this proposal has passed, and is partly complete or overtaken by a later one: give another reason to propose it again")
 		}
-		if !before.Has(ledger.MergedVotes) && subject.Hash() != v.Hash {
-			v = ledger.Vote{Hash: subject.Hash(), Yes: true}
-		}
 	}
 	if err := c.ready(ctx, v); err != nil {
 		return nil, c.problem(ledger.NotAllowed, err.Error())
@@ -42,7 +38,6 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 	if p, o := after.outcome(subject, before.Millis); o != nil {
 		o.Merged, o.Overlaps = in.Body.Proposal != nil && p.Text != in.Body.Proposal.Text, after.overlaps(p)
 		if v.Yes && p.Kind == ledger.ProposeSet {
-			o.UndoneBy = after.undoneBy(p)
 			o.Preview, _ = before.previewOfChanges(p) // There is none if a value has been reached since the proposal was made.
 		}
 		out.Body.Hash, out.Body.Outcome = p.Hash().String(), o
@@ -123,32 +118,12 @@ func (v view) overlaps(p ledger.Proposal) (hashes []string) {
 	return hashes
 }
 
-// undoneBy returns the hashes of the passed proposals that will set a parameter of p after p has, because the
-// protocol version does not let p supersede them.
-func (v view) undoneBy(p ledger.Proposal) (hashes []string) {
-	own, pending := v.Ballots.Get(p.Hash().String())
-	due := v.Millis
-	if pending {
-		due = cmp.Or(own.Due, v.Millis+v.Terms(p).DelayMillis)
-	}
-	for hash, b := range v.Ballots.All() {
-		undoes := func(c ledger.Change) bool { return b.Sets(c) && !v.Supersedes(c) && !slices.Contains(b.Left, c) }
-		if b.Passed != 0 && b.Due > due && (own.Passed == 0 || b.Passed <= own.Passed) && slices.ContainsFunc(p.Changes, undoes) {
-			hashes = append(hashes, hash)
-		}
-	}
-	return hashes
-}
-
 // whyRejected explains the ledger's rejection of a vote, or returns "" if its code says enough.
 func (v view) whyRejected(vote ledger.Vote) string {
 	if vote.Proposal != nil {
 		return v.whyNot(*vote.Proposal)
 	}
-	if b, pending := v.Ballots.Get(vote.Hash.String()); pending {
-		if b.Passed != 0 && !vote.Yes && !v.Has(ledger.RevocableVotes) {
-			return v.requires("cancelling a proposal that has passed", ledger.RevocableVotes.Since())
-		}
+	if _, pending := v.Ballots.Get(vote.Hash.String()); pending {
 		return ""
 	}
 	for _, d := range slices.Backward(v.Decided) {

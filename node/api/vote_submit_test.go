@@ -31,21 +31,19 @@ func postControl[T any](t *testing.T, control http.Handler, path string, in any)
 	return out, ""
 }
 
-func TestHaltVotesAddUpUnderEveryVersion(t *testing.T) {
-	for version := ledger.FirstRules; version <= ledger.NewestRules; version++ {
-		c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = version })
-		var hashes []string
-		for i, reason := range []string{"theft seen", "unplanned spend", "stop now"} {
-			halt := client.Vote{Yes: true, Proposal: &client.Proposal{Kind: "stop", Flag: "halt", Text: reason}}
-			said, problem := postControl[client.Said](t, api.NewControl(c.Member(i), api.Config{}), "/vote", halt)
-			if problem != "" || said.Outcome.Merged != (i > 0) || (said.Outcome.Decided != nil) != (i == 2) {
-				t.Fatalf("version %d, vote %d: %+v %s", version, i, said.Outcome, problem)
-			}
-			hashes = append(hashes, said.Hash)
+func TestHaltVotesAddUp(t *testing.T) {
+	c := apitest.NewWithKeys(t)
+	var hashes []string
+	for i, reason := range []string{"theft seen", "unplanned spend", "stop now"} {
+		halt := client.Vote{Yes: true, Proposal: &client.Proposal{Kind: "stop", Flag: "halt", Text: reason}}
+		said, problem := postControl[client.Said](t, api.NewControl(c.Member(i), api.Config{}), "/vote", halt)
+		if problem != "" || said.Outcome.Merged != (i > 0) || (said.Outcome.Decided != nil) != (i == 2) {
+			t.Fatalf("vote %d: %+v %s", i, said.Outcome, problem)
 		}
-		if c.View().HaltCause("") == "" || len(slices.Compact(hashes)) != 1 {
-			t.Errorf("version %d: halt %q, proposals %v", version, c.View().HaltCause(""), hashes)
-		}
+		hashes = append(hashes, said.Hash)
+	}
+	if c.View().HaltCause("") == "" || len(slices.Compact(hashes)) != 1 {
+		t.Errorf("halt %q, proposals %v", c.View().HaltCause(""), hashes)
 	}
 }
 
@@ -95,16 +93,14 @@ func TestEveryNumericSettingHasAUnit(t *testing.T) {
 	}
 }
 
-func TestNodeRefusesAListingThatMovesWalletsUnderEveryVersion(t *testing.T) {
-	for version := uint64(2); version <= ledger.NewestRules; version++ {
-		c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version, g.Wallets = version, []string{"icp:first", "icp:second"} })
-		for id, refused := range map[string]bool{"icp:first": false, "icp:second": true} {
-			add := &client.Addition{Chain: map[string]any{"Name": "icp", "CAIP2": id, "MinRate": 1, "MaxRate": 1}}
-			vote := client.Vote{Yes: true, Proposal: &client.Proposal{Kind: "chain", Text: "test", Add: add}}
-			_, problem := postControl[client.Said](t, api.NewControl(c.Member(0), api.Config{}), "/vote", vote)
-			if refused && !strings.Contains(problem, "another account") || !refused && problem != "" {
-				t.Errorf("version %d, %s: %q", version, id, problem)
-			}
+func TestNodeRefusesAListingThatMovesWallets(t *testing.T) {
+	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Wallets = []string{"icp:first", "icp:second"} })
+	for id, refused := range map[string]bool{"icp:first": false, "icp:second": true} {
+		add := &client.Addition{Chain: map[string]any{"Name": "icp", "CAIP2": id, "MinRate": 1, "MaxRate": 1}}
+		vote := client.Vote{Yes: true, Proposal: &client.Proposal{Kind: "chain", Text: "test", Add: add}}
+		_, problem := postControl[client.Said](t, api.NewControl(c.Member(0), api.Config{}), "/vote", vote)
+		if refused && !strings.Contains(problem, "another account") || !refused && problem != "" {
+			t.Errorf("%s: %q", id, problem)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -95,9 +94,7 @@ func (v view) ballot(key string, b ledger.Ballot) client.Ballot {
 	out.TheftCover = v.coverChange(remaining)
 	out.Tally = &client.Tally{Twice: t.Twice}
 	out.Tally.Yes, out.Tally.No = v.CountedVotes(b)
-	if v.Has(ledger.RevocableVotes) {
-		out.Tally.ToCancel = v.Epoch().Q()
-	}
+	out.Tally.ToCancel = v.Epoch().Q()
 	if v.Vetoable(b) {
 		out.ObjectUntil = atOrNil(b.Passed + b.Delay/2)
 	}
@@ -290,9 +287,6 @@ func (v view) actEffect(p ledger.Proposal) string {
 
 // awaitedVault returns the ledger's spelling of a vault that members can abandon, or else why they cannot.
 func (v view) awaitedVault(text string) (vault, why string) {
-	if !v.Has(ledger.Rekey) {
-		return "", v.requires("abandoning a vault", ledger.Rekey.Since())
-	}
 	var awaited []string
 	for _, end := range append(v.AwaitedVaults(), v.BlockedVaults()...) {
 		if strings.EqualFold(end.Address, strings.TrimSpace(text)) {
@@ -408,12 +402,6 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	if out.Act, read = act(kind, p); !ok || !read || !known && p.Flag != "" {
 		return out, "proposal: unknown kind or flag, or invalid amount"
 	}
-	if v := c.b.View(); flag == ledger.FlagWithdrawOff && v.Version < 3 {
-		return out, fmt.Sprintf("the flag withdraw-off requires protocol version 3, and this cluster runs version %d", v.Version)
-	}
-	if v := c.b.View(); kind == ledger.ProposeRekey && !v.Has(ledger.Rekey) {
-		return out, view{v}.requires("a key rotation", ledger.Rekey.Since())
-	}
 	if kind == ledger.ProposeAbandon {
 		var why string
 		if out.Act.Address, why = (view{c.b.View()}).awaitedVault(p.Address); why != "" {
@@ -446,22 +434,10 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	return out, why
 }
 
-// mayPropose gives the reasons that the ledger would report only as BAD_PARAM. It also keeps a
-// proposal out of the log while the cluster runs a protocol version that does not know it.
+// mayPropose gives the reasons that the ledger would report only as BAD_PARAM.
 func (v view) mayPropose(p ledger.Proposal) error {
 	if p.Kind == ledger.ProposeTreasury {
 		return v.MayPayFromTreasury(p.Pool, p.Grants)
-	}
-	if p.Kind == ledger.ProposeChain && p.WellFormed() && v.MayAdd(*p.Add) == nil {
-		// Older protocol versions accept listings that give wallets other accounts.
-		newest := v.View()
-		newest.Version = ledger.NewestRules
-		return newest.MayAdd(*p.Add)
-	}
-	for _, c := range p.Changes {
-		if v.Version < c.Since() {
-			return errors.New(v.requires("changing "+c.Name, c.Since()))
-		}
 	}
 	return cmp.Or(v.maySetEscrows(p.Changes), v.MaySetFeeLimits(p.Changes))
 }
@@ -533,7 +509,7 @@ func (c control) say(ctx context.Context, kind ledger.Kind, body any, hash strin
 			about = view{c.b.View()}.whyRejected(b)
 		case ledger.BondKey:
 			if o.Code == ledger.NotAllowed {
-				about = "the key must not be another member's, and this node must be a member or, from protocol version 5 on, admitted by a vote"
+				about = "the key must not be another member's, and this node must be a member or admitted by a vote"
 			}
 		case ledger.Drill:
 			about = map[ledger.Code]string{
