@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -354,11 +353,6 @@ func (v view) rules(st NodeStatus) client.Rules {
 		out.RateChanges = append(out.RateChanges, client.RateChange{Pool: after.Asset, FromBps: now.Base + now.S1 + now.S2, ToBps: after.Base + after.S1 + after.S2})
 	}
 	return out
-}
-
-// requires explains that something is unavailable until the cluster has adopted a protocol version.
-func (v view) requires(what string, version uint64) string {
-	return fmt.Sprintf("%s requires protocol version %d, and this cluster runs version %d", what, version, v.Version)
 }
 
 func (c control) voteRules(ctx context.Context, in *struct{ Body client.RulesWord }) (*reply[client.Rules], error) {
