@@ -180,23 +180,3 @@ func TestModelFloorsHaveSimilarValue(t *testing.T) {
 		}
 	}
 }
-
-func TestSolanaMaxRateMustCoverRentBeforeVersion4(t *testing.T) {
-	model := genesisOutput(t, "--networks", "solana")
-	for _, tc := range []struct {
-		version, maxRate uint64
-		rejected         bool
-	}{{3, 1_999_999, true}, {3, 2_000_000, false}, {4, 50_000, false}} {
-		g, err := made(t, filled(model))
-		if err != nil {
-			t.Fatal(err)
-		}
-		g.Version, g.Chains[0].MaxRate, g.Params.FloatDiscountBps = tc.version, tc.maxRate, 0
-		for i := range g.Pools {
-			g.Pools[i].CapHourFloor, g.Pools[i].CapDayFloor = fixed.Int{}, fixed.Int{}
-		}
-		if err := operation.CheckGenesis(g, "", ""); (err != nil) != tc.rejected || tc.rejected && !strings.Contains(err.Error(), "at least 2,000,000 micro-lamports") {
-			t.Errorf("%+v: %v", tc, err)
-		}
-	}
-}

@@ -115,9 +115,6 @@ func TestLitecoinIsProposedByName(t *testing.T) {
 	c.fails("vote chain litecoin-testnet"+flags, "--start is required")
 	c.prints("vote chain litecoin"+flags, apitest.LitecoinCAIP2, "credited after 24 blocks")
 	c.prints("vote asset LTC"+flags, "supply cap 500", "LTV limit 45")
-
-	old, flags := operatorOf(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 4 }))
-	old.fails("vote chain litecoin"+flags, "protocol version 5")
 }
 
 func TestVotesUseLitecoinsUnits(t *testing.T) {

@@ -191,9 +191,6 @@ func TestNetworksAreProposedByName(t *testing.T) {
 			t.Errorf("%q is not among %v", want, proposed)
 		}
 	}
-
-	old, flags := operatorOf(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 3 }))
-	old.fails("vote chain base-sepolia --start 1"+flags, "requires protocol version 4")
 }
 
 func TestStressRunsOnARollup(t *testing.T) {

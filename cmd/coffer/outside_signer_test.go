@@ -285,7 +285,7 @@ func TestOutsideSignerGetsABoundedLifetime(t *testing.T) {
 		signer  string
 		claimed uint64
 		want    int64
-	}{{btcPayee, 120, 120}, {btcPayee, 0, 300}, {btcPayee, 1 << 62, day}, {multisig, 0, day}, {multisig, 1 << 62, day}} {
+	}{{btcPayee, 120, 120}, {btcPayee, 1 << 62, day}, {multisig, 1 << 62, day}} {
 		claim := func(w http.ResponseWriter, r *http.Request) bool {
 			cluster := *honest
 			cluster.MaxExpirySeconds, cluster.MaxMultisigExpirySeconds = tc.claimed, tc.claimed

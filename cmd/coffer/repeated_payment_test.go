@@ -66,19 +66,6 @@ func TestSentFileOfAnEarlierReleaseIsHonored(t *testing.T) {
 	}
 }
 
-func TestPaymentStoresTheProtocolVersionInAnOlderWallet(t *testing.T) {
-	_, c := fundedCLI(t)
-	file := os.Getenv("COFFER_WALLET")
-	writeFile(t, file, strings.Replace(readFile(t, file), `"protocol": 6`, `"protocol": 0`, 1))
-	if pinned := must(client.LoadWallet(file)).Pin().Protocol; pinned != 0 {
-		t.Fatalf("the wallet still has version %d", pinned)
-	}
-	c.succeeds("withdraw 0.1 btc --yes --to " + btcPayee)
-	if pinned := must(client.LoadWallet(file)).Pin().Protocol; pinned != 6 {
-		t.Errorf("the wallet has version %d", pinned)
-	}
-}
-
 // An opening is rejected, and succeeds with other terms. Once the ledger has forgotten that escrow, the next one must
 // not get its account, whose kit is still in the store.
 func TestEscrowAfterARejectedOpeningGetsAnUnusedAccount(t *testing.T) {

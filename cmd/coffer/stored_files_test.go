@@ -251,13 +251,13 @@ func (s storedFiles) submit(x client.Submission, account string) *client.Request
 func (s storedFiles) escrowStore(dir string) {
 	loan := decodeJSON[client.EscrowDetail](s.t, string(s.printed.Escrow))
 	request := decodeJSON[struct{ Request string }](s.t, readFile(s.t, filepath.Join(dir, loan.Account+".opening"))).Request
+	s.upgrade()
 	s.Deposit(s.open("p2tr"), "usdt.eth", ledger.PurposeSupply, 100_000_000_000)
 	tip, _ := s.View().Tips.Get(ledger.Bitcoin)
 	s.Mine(ledger.Bitcoin, loan.Terms.Opened-tip.Height)
 	signer := must(client.LoadWallet("wallet.json")).SignerBTC()
 	signed := client.Submission{Text: request, Signed: client.Signed{Scheme: signer.Scheme(), Signature: must(signer.Sign(request))}}
 	s.submit(signed, loan.Account)
-	s.upgrade()
 	s.printsAsReleased("escrow show --json", s.printed.Escrow, "account", "address", "terms", "kit")
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -50,8 +49,9 @@ func TestGenesisModelWithGuardians(t *testing.T) {
 	}
 	older := strings.Replace(model, fmt.Sprint("Version = ", ledger.NewestRules), "Version = 3", 1)
 	older = regexp.MustCompile(`(?m)^(Cap\w+Floor|FloatDiscountBps) = .*$`).ReplaceAllString(older, "") // These need version 4.
-	if summary := genesisSummary(t, older); !strings.Contains(summary, view.WeakCoverLimit) {
-		t.Errorf("under protocol version 3:\n%s", summary)
+	older = regexp.MustCompile(`(?m)^S2 = '27%'`).ReplaceAllString(older, "S2 = '300%'")
+	if summary := genesisSummary(t, older); strings.Contains(summary, "not insured") || !strings.Contains(summary, "at full utilization to 36%") {
+		t.Errorf("with a genesis that must migrate:\n%s", summary)
 	}
 }
 

@@ -115,15 +115,6 @@ func TestAFailedLoanLookup(t *testing.T) {
 	b.run("show", wallet.Wallets[0])
 }
 
-func TestLoansAreFoundOnAnOlderNode(t *testing.T) {
-	b := newBorrower(t)
-	first, second := b.borrow("eth"), b.borrow("eth")
-	b.answerWallets("", http.StatusNotFound, map[string]any{"code": "UNKNOWN_PATH", "retryable": false})
-	if out, _ := runCoffer(t.Context(), "position"); !strings.Contains(out, first) || !strings.Contains(out, second) {
-		t.Errorf("a loan is missing:\n%s", out)
-	}
-}
-
 func TestNotifyWatchesSimpleLoansWithAStableStateFile(t *testing.T) {
 	b := newBorrower(t)
 	// notify runs the command until it has warned of a loan, and returns the name of its state file.

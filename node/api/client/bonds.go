@@ -13,15 +13,15 @@ type Bonds struct {
 	CoverBps uint64 `json:"coverBps" doc:"The first-loss cover across all pools: the loss that treasuries, insurance accounts and bonds absorb ahead of depositors, in basis points of deposits."`
 
 	External       []ExternalBond `json:"external" doc:"Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members."`
-	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 4, it is in basis points of the funds in custody."`
+	TheftCoverBps  uint64         `json:"theftCoverBps" doc:"The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals."`
 	Guardians      []string       `json:"guardians" doc:"The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available."`
 	GuardianQuorum uint64         `json:"guardianQuorum" doc:"The number of guardians needed to slash a bond."`
 
-	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. From version 5 on, the guardians must also be watching. Otherwise deposits are not insured against theft."`
+	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, and the guardians are watching. Otherwise deposits are not insured against theft."`
 	CoverLimitBps uint64  `json:"coverLimitBps,omitempty" doc:"The cover limit: the theft cover below which new deposits are suspended, in basis points. Absent if there is no limit."`
 	CoverRoom     *string `json:"coverRoomValue,omitempty" doc:"The value that can still be supplied to all pools together under the cover limit, in USD with 8 decimals. Absent if there is no limit."`
 
-	BondWatch   *GuardianWatch `json:"bondWatch,omitempty" doc:"When the guardians were last seen. Absent if there are none, and before protocol version 5, where it is unknown."`
+	BondWatch   *GuardianWatch `json:"bondWatch,omitempty" doc:"When the guardians were last seen. Absent if there are none."`
 	EscrowWatch *GuardianWatch `json:"escrowWatch,omitempty" doc:"The same for the guardians of new escrow loans."`
 
 	Faults []Fault `json:"faults" doc:"Members that approved two conflicting histories. They lose some or all of their bonds in the pools."`
@@ -38,7 +38,7 @@ type Bond struct {
 	Decimals uint8      `json:"decimals"`
 	Amount   string     `json:"amount" doc:"The bond including earned interest, in base units."`
 	Opens    *time.Time `json:"opens,omitempty" doc:"The time from which the owner can release the bond. Absent while the member is on the committee."`
-	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 4 not at all."`
+	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral."`
 }
 
 // BondDebt is a bond's debt in one pool.
@@ -67,7 +67,7 @@ type ExternalBond struct {
 	Decimals uint8  `json:"decimals"`
 	Amount   string `json:"amount" doc:"The coin's value, in satoshis."`
 	Height   uint64 `json:"height" doc:"The height of the block that contains the coin."`
-	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum. Before protocol version 5, it is 0 after any change of the guardians."`
+	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum."`
 
 	FormerGuardians bool `json:"formerGuardians,omitempty" doc:"True if the guardians or their quorum have changed since the bond's address was registered."`
 }

@@ -180,7 +180,7 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		return a.StatusCode, p
 	}
 	if raw, ok := out.(*rawAnswer); ok {
-		raw.header, raw.body = a.Header, b
+		raw.body = b
 		return a.StatusCode, nil
 	}
 	if err := bounded.JSON(b, out); err != nil {
@@ -203,7 +203,6 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 		if err := pin.Check(c.name, cl); err != nil {
 			return nil, err
 		}
-		c.noteVersion(cl.Version)
 	}
 	return cl, nil
 }

@@ -15,17 +15,14 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// quickRootsVersion is the first protocol version in which a state root follows a request within two seconds.
-const quickRootsVersion = 6
-
 // stragglerWait is how long the other nodes may take for a proof once one has sent a valid one.
 const stragglerWait = time.Second
 
 // ErrNodesDisagree means that too few nodes gave the same answer.
 var ErrNodesDisagree = errors.New("the nodes give different answers")
 
-// ConfirmWith names other operators' nodes, which the client also asks for the proofs of its payments. Before protocol
-// version 6, they must confirm a rejection. Call it before the first request.
+// ConfirmWith names other operators' nodes, which the client also asks for the proofs of its payments.
+// Call it before the first request.
 func (c *Client) ConfirmWith(others ...*Client) { c.others = others }
 
 func (c *Client) nodes() []*Client { return append([]*Client{c}, c.others...) }
@@ -82,29 +79,6 @@ func faultyMembers(ctx context.Context, nodes []*Client, account string) int {
 		}
 	}
 	return len(nodes)
-}
-
-// hasQuickRoots reports whether the cluster is known to have reached quickRootsVersion. The pin and the genesis keep
-// a node from making the client believe rejections by reporting an older version.
-func (c *Client) hasQuickRoots(ctx context.Context, cl *Cluster) (bool, error) {
-	pin := c.Pin()
-	if cl.Version >= quickRootsVersion || pin != nil && pin.Protocol >= quickRootsVersion {
-		return true, nil
-	}
-	g, err := c.genesis(ctx, pin)
-	return g.Version >= quickRootsVersion, err
-}
-
-// noteVersion raises the pin's protocol version to the one that the node reports.
-func (c *Client) noteVersion(version uint64) {
-	if version < quickRootsVersion || c.Pin().Protocol >= quickRootsVersion {
-		return
-	}
-	c.pinning.Lock()
-	defer c.pinning.Unlock()
-	next := *c.Pin()
-	next.Protocol = quickRootsVersion
-	c.pin.Store(&next)
 }
 
 // certifiedRow returns the account under the newest root for which a node has a valid proof, or an empty account.

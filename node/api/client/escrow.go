@@ -71,13 +71,8 @@ func (c *Client) PrepareEscrowLiquidation(ctx context.Context, signer address.CA
 }
 
 // Escrows reads the conditions of escrow loans, and a page of the loans. An empty cursor selects the first page.
-// A node of an earlier release offers none.
 func (c *Client) Escrows(ctx context.Context, cursor string, limit int) (*Escrows, error) {
-	out, err := getPage[Escrows](ctx, c, "/v1/escrows", cursor, max(limit, 1))
-	if IsCode(err, "UNKNOWN_PATH") {
-		return &Escrows{}, nil
-	}
-	return out, err
+	return getPage[Escrows](ctx, c, "/v1/escrows", cursor, max(limit, 1))
 }
 
 // Escrow reads an account's escrow loan. The error has the code UNKNOWN_ACCOUNT if there is none. The terms and

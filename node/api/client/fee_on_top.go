@@ -11,7 +11,7 @@ import (
 )
 
 // The ledger deducts a payout's fee from the signed amount. It fixes that fee only when it plans the
-// payout, but under every protocol version the fee is at most the signed maximum. A request for an
+// payout, but the fee is at most the signed maximum. A request for an
 // amount plus its maximum fee therefore never pays less than that amount. The payee also receives
 // the part of the maximum that the fee does not use, so the maximum should be close to the fee.
 

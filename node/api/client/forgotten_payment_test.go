@@ -1,22 +1,22 @@
 package client_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/node/api"
-	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // The only node is honest. One of its responses is slow, while the program makes other requests.
 func TestASlowResponseDoesNotEraseAKey(t *testing.T) {
-	a := newHostileAccount(t, 5)
+	a := newHostileAccount(t, ledger.NewestRules)
 	var slow atomic.Bool
 	read, arrive, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	a.Client = a.clientOf(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -47,32 +47,18 @@ func TestASlowResponseDoesNotEraseAKey(t *testing.T) {
 	a.expectLoans(1)
 }
 
-// The key is paid at an honest node under version 5. The only lie comes after the client has pinned version 6.
-func TestUnderVersion6ALowNonceDoesNotEraseAnEarlierKey(t *testing.T) {
-	cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 })
-	net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
-	defer net.Close()
-	net.fundedAccount("usdt.eth", 30_000_000_000)
-	c, signer, id := net.fundedAccount("btc", 100_000_000)
-	record := client.NewPayments(nil)
-	a := hostileAccount{Client: c, t: t, signer: signer, id: id}
-	a.KeepPayments(record)
+// The key is paid while the node is honest.
+func TestALowNonceDoesNotEraseAnEarlierKey(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
 	for range 20 {
 		a.cancel()
 	}
-	orPanic(a.Borrow(client.WithIdempotencyKey(t.Context(), "invoice"), signer, id, smallLoan))
-
-	cluster.Upgrade(6)
-	orPanic(a.Cluster(t.Context()))
-	a.nodes = newHostileNodes(cluster)
-	a.Client = a.clientOf(a.nodes, a.Pin())
-	a.KeepPayments(record)
+	orPanic(a.borrowUnder("invoice", conduct{}))
 	a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
-	if a.Pin().Protocol != 6 {
-		t.Fatal("the pin lacks version 6")
-	}
 	a.nodes.behave(conduct{Nonce: -20}, nil)
-	orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, signer.ID(), id, smallLoan)) // It is only a quote.
+	brief, cancel := context.WithTimeout(t.Context(), time.Second) // The client waits for a current nonce.
+	defer cancel()
+	_, _ = a.PreparePayout(brief, address.ActionBorrow, a.signer.ID(), a.id, smallLoan) // It is only a quote.
 	_, _ = a.borrowUnder("invoice", conduct{})
 	a.expectLoans(1)
 }

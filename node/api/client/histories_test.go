@@ -263,12 +263,10 @@ type goPayer struct {
 }
 
 func (p *goPayer) restart(nodes []string, pin *client.Pin) string {
-	old := *pin
-	old.Protocol = 0 // The genesis must be enough to expose a false version.
-	p.c = orPanic(client.New(nodes[0], &old))
+	p.c = orPanic(client.New(nodes[0], pin))
 	p.c.KeepPayments(client.NewPayments(p.store))
 	for _, url := range nodes[1:] {
-		p.c.ConfirmWith(orPanic(client.New(url, &old)))
+		p.c.ConfirmWith(orPanic(client.New(url, pin)))
 	}
 	if p.signer == nil {
 		p.signer = orPanic(client.NewWallet(pin)).SignerETH()

@@ -121,8 +121,7 @@ type founders struct {
 
 // pinnedGenesis holds the fields of the genesis that a client needs.
 type pinnedGenesis struct {
-	Version uint64   `cbor:"1,keyasint"`
-	Epoch   founders `cbor:"5,keyasint"`
+	Epoch founders `cbor:"5,keyasint"`
 }
 
 // confirmed reports whether more than m genesis members, or all of them, have signed a notice. A thief who
@@ -170,14 +169,10 @@ func (c *Client) advance(n address.KeyNotice) error {
 	return nil
 }
 
-// KeyNotices returns the node's key notices without verifying them. A node of a release that
-// cannot rotate keys has none.
+// KeyNotices returns the node's key notices without verifying them.
 func (c *Client) KeyNotices(ctx context.Context) ([]KeyNotice, error) {
 	var out KeyNotices
-	status, err := c.do(ctx, http.MethodGet, "/v1/keys", nil, &out)
-	switch {
-	case status == http.StatusNotFound:
-		return nil, nil
+	switch _, err := c.do(ctx, http.MethodGet, "/v1/keys", nil, &out); {
 	case err != nil:
 		return nil, err
 	case len(out.Notices) > maxKeyNotices:

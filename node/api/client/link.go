@@ -16,7 +16,7 @@ var (
 	// name the account, which may be a stranger's.
 	ErrLinkUnverified = errors.New("the account that the node reports for this wallet cannot be verified")
 	// ErrLinkPending accompanies ErrLinkUnverified if the link may be newer than the last certified state.
-	ErrLinkPending = errors.New("the cluster has not certified the link, which takes a few seconds, or up to a minute before protocol version 6")
+	ErrLinkPending = errors.New("the cluster has not certified the link, which takes a few seconds")
 )
 
 // accountsPerWallet is the number of accounts that a wallet can control: the one it opened and one it was linked to.

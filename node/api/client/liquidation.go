@@ -102,8 +102,7 @@ func (c *Client) AtRisk(ctx context.Context, cursor string, limit int) (*AtRisk,
 // OrderByDebt is the order of a list of loans at risk that begins with the largest debt.
 const OrderByDebt = "debt"
 
-// AtRiskByDebt is AtRisk with the largest debts first. A node before release 0.5.0 ignores the order, and leaves
-// the result's Order empty.
+// AtRiskByDebt is AtRisk with the largest debts first.
 func (c *Client) AtRiskByDebt(ctx context.Context, cursor string, limit int) (*AtRisk, error) {
 	out := new(AtRisk)
 	if err := c.Get(ctx, "/v1/liquidations", url.Values{"order": {OrderByDebt}, "cursor": {cursor}, "limit": {strconv.Itoa(limit)}}, out); err != nil {
@@ -127,14 +126,10 @@ func (s *AtRiskScan) Next(ctx context.Context, c *Client, limit int) (page *AtRi
 		return page, false, err
 	}
 	page, err = c.AtRiskByDebt(ctx, s.cursor, limit)
-	if s.cursor != "" && IsCode(err, "MALFORMED") { // The cursor came from a node of another release.
-		s.cursor = ""
-		return s.Next(ctx, c, limit)
-	}
 	if err != nil {
 		return nil, false, err
 	}
-	s.cursor, s.revisit = page.Next, page.Order == OrderByDebt && s.cursor != "" && page.Next != ""
+	s.cursor, s.revisit = page.Next, s.cursor != "" && page.Next != ""
 	return page, page.Next == "", nil
 }
 

@@ -96,8 +96,7 @@ type Liquidated struct {
 	MaxFee     string `json:"maxFee,omitempty"`  // of that, in the collateral
 	Kept       string `json:"kept,omitempty"`    // code that kept what was gained from leaving at once
 
-	// WrittenOff is the value of bad debt, USD · 10⁸, if the request only had that written
-	// off. Nothing was repaid or gained then.
+	// Deprecated: WrittenOff is always empty, because the ledger books bad debt by itself.
 	WrittenOff string `json:"writtenOff,omitempty"`
 }
 
@@ -204,13 +203,10 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 // liquidateAll works through a page of borrowers below health factor 1.
 func (r *round) liquidateAll(ctx context.Context, list []AtRiskAccount, took func(Liquidated), skipped func(Skipped)) error {
 	offers, err := r.offers(ctx, list, skipped)
-	if err == nil {
-		err = r.writeOffAll(ctx, list, offers, took, skipped)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = r.takeAll(ctx, offers, took, skipped)
-	}
-	return err
+	return r.takeAll(ctx, offers, took, skipped)
 }
 
 // skip reports a borrower who is left alone, where the reason is news.
@@ -330,7 +326,7 @@ func (r *round) weigh(ctx context.Context, borrower string) (found offer, code s
 	if err != nil {
 		return found, "", err
 	}
-	pairs, code := pairsOf(own.Health.Positions, his.Health.Positions, r.booksLosses())
+	pairs, code := pairsOf(own.Health.Positions, his.Health.Positions)
 	for _, p := range pairs {
 		o, refused, err := r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
 		if err == nil && refused == "DEFICIT_LIMIT" && o.limit.Sign() > 0 { // Only that much of the supply may be spent.
@@ -386,9 +382,6 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 	o = gainOf(p, ask)
 	paid := r.pool(ask.Debt) // A preview does not value suspended balances.
 	o.profit.Sub(o.profit, proportion(o.suspended, number(paid.oraclePrice().High), tenTo(int(paid.Decimals))))
-	if !r.booksLosses() && o.repaid.Sign() == 0 && o.gained.Sign() == 0 { // It would be a write-off, on which writeOffAll decides.
-		return o, "NO_COLLATERAL", nil
-	}
 	o, _ = r.atVenuePrices(ctx, o)
 	return o, "OK", nil
 }
@@ -545,9 +538,9 @@ type pair struct {
 }
 
 // pairsOf lists a borrower's pairs, the largest first. Without any, code says
-// what is missing; it is empty where he owes nothing. With allSupply, every
+// what is missing; it is empty where he owes nothing. Every
 // supply can be seized, and an insolvent borrower's smallest pairs are listed too.
-func pairsOf(own, his []Position, allSupply bool) (pairs []pair, code string) {
+func pairsOf(own, his []Position) (pairs []pair, code string) {
 	for _, d := range his {
 		if number(d.Owed).Sign() == 0 {
 			continue
@@ -559,7 +552,7 @@ func pairsOf(own, his []Position, allSupply bool) (pairs []pair, code string) {
 		}
 		code = "NO_COLLATERAL"
 		for _, c := range his {
-			if number(c.Collateral).Sign() > 0 || allSupply && number(c.Supplied).Sign() > 0 {
+			if number(c.Supplied).Sign() > 0 {
 				pairs = append(pairs, pair{own[i], d, c})
 			}
 		}
@@ -568,7 +561,7 @@ func pairsOf(own, his []Position, allSupply bool) (pairs []pair, code string) {
 		code = ""
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return b.size().Cmp(a.size()) })
-	if allSupply && insolvent(his) {
+	if insolvent(his) {
 		return pairs, code
 	}
 	return pairs[:min(len(pairs), maxPairs)], code

@@ -31,9 +31,6 @@ func (r *round) refillFloats(ctx context.Context, skipped func(Skipped)) error {
 		return nil
 	}
 	list, err := r.Client.FloatOffers(ctx)
-	if IsCode(err, "UNKNOWN_PATH") { // The node's release has no float offers.
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package client_test
 import (
 	"errors"
 	"math/big"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -72,9 +71,6 @@ func TestScanReturnsToTheLargestDebtAndMissesNoLoan(t *testing.T) {
 	if _, err := h.bot.Client.AtRiskByDebt(h.ctx, ids[0], 1); !client.IsCode(err, "MALFORMED") {
 		t.Errorf("a cursor of the other order gives %v", err)
 	}
-	// A node of an earlier release takes over, to which the parameter is unknown.
-	h.before(func(r *http.Request) { r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "order=", "unknown=", 1) })
-	read(true, slices.Sorted(slices.Values(ids))...)
 }
 
 func TestMinCollateralSaysHowToClearTheDebt(t *testing.T) {

@@ -48,9 +48,6 @@ func (r *round) fillListed(ctx context.Context, skipped func(Skipped)) error {
 		return nil
 	}
 	page, err := r.Client.FillableOffers(ctx, r.offerCursor, lookAt)
-	if IsCode(err, "UNKNOWN_PATH") { // The node's release has no offers.
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -17,11 +17,8 @@ func TestPairsIncludeAllSupplyOfAnInsolventBorrower(t *testing.T) {
 	for i := range maxPairs {
 		borrower = append(borrower, Position{Pool: fmt.Sprint(i), Supplied: "1000", Collateral: "1000", SuppliedValue: "1000"})
 	}
-	if pairs, _ := pairsOf(own, borrower, true); len(pairs) != maxPairs+2 {
+	if pairs, _ := pairsOf(own, borrower); len(pairs) != maxPairs+2 {
 		t.Errorf("%d pairs, want one for each of the %d supplies", len(pairs), maxPairs+2)
-	}
-	if pairs, _ := pairsOf(own, borrower[:3], false); len(pairs) != 1 {
-		t.Errorf("below version 4: %+v", pairs)
 	}
 }
 

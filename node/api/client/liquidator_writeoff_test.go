@@ -11,58 +11,6 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-func version3(g *ledger.Genesis) { g.Version = 3 }
-
-// The liquidator cannot take the collateral of 500 USD. A write-off would leave it to the
-// borrower, who would owe only 500 USDT after the price has recovered.
-func TestLiquidatorDoesNotForgiveDebtThatHasCollateral(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t, version3))
-	h.lend(100_000)
-	h.feed("btc", 1_000_000)
-	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000})
-	h.fall(500)
-	h.believed()
-	if list, err := h.bot.Client.AtRisk(h.ctx, "", 1); err != nil || list.Accounts[0].BadDebt == "" {
-		t.Fatalf("the ledger offers no write-off: %+v, %v", list, err)
-	}
-	if took, _ := h.round(); len(took) != 0 || h.owed(id) < 30_000_000_000 {
-		t.Errorf("%+v; the borrower owes %d", took, h.owed(id))
-	}
-}
-
-// Under version 3, a liquidation of supply with a threshold of 0 is accepted as a write-off.
-func TestLiquidatorDoesNotForgiveDebtByALiquidationWithoutProfit(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t, version3, withETHPool(0)))
-	h.lend(100_000)
-	h.feed("usdt.eth", 10_000_000)
-	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000, "eth": 1_000_000_000_000_000_000})
-	h.bot.Least = new(big.Int)
-	h.fall(500)
-	h.believed()
-	if took, _ := h.round(); len(took) != 0 || h.owed(id) < 30_000_000_000 {
-		t.Errorf("%+v; the borrower owes %d", took, h.owed(id))
-	}
-}
-
-// The liquidator supplies nothing of the borrowed asset, so it cannot take the collateral
-// of 1 USD. It has the rest of the debt written off, once.
-func TestLiquidatorHasBadDebtWrittenOff(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t, version3))
-	h.lend(100_000)
-	h.feed("btc", 1_000_000)
-	id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000})
-	h.fall(1)
-	h.believed()
-	took, _ := h.round()
-	if len(took) != 1 || took[0].WrittenOff == "" || !near(h.owed(id), 1_000_000, 1_000) {
-		t.Fatalf("%+v; the borrower owes %d", took, h.owed(id))
-	}
-	h.fall(1) // Interest makes new bad debt, which is not worth a request.
-	if took, _ := h.round(); len(took) != 0 {
-		t.Errorf("in the next round: %+v", took)
-	}
-}
-
 // In a pool with a deficit the liquidator repays as much as it may withdraw.
 func TestLiquidatorKeepsToDeficitLimit(t *testing.T) {
 	h := newHunt(t, apitest.NewWithKeys(t))
@@ -85,30 +33,20 @@ func TestLiquidatorKeepsToDeficitLimit(t *testing.T) {
 	}
 }
 
-// withETHPool adds a pool of ETH with a liquidation threshold.
-func withETHPool(thresholdBps uint64) func(*ledger.Genesis) {
-	return func(g *ledger.Genesis) {
-		pool := g.Pools[0]
-		pool.Asset, pool.LT, pool.LTV = "eth", thresholdBps, min(pool.LTV, thresholdBps)
-		g.Pools = slices.Insert(g.Pools, 1, pool)
-	}
-}
-
 func TestLiquidatorClearsTheLastCollateralOfAnInsolventBorrower(t *testing.T) {
 	for name, tc := range map[string]struct {
-		version, debt, sats, oracle uint64
-		venue                       int64 // USD · 10⁸
-		cleared                     bool
+		debt, sats, oracle uint64
+		venue              int64 // USD · 10⁸
+		cleared            bool
 	}{
-		"small collateral":      {4, 30_000, 100_000_000, 500, 500 * dollar, true},
-		"a loss of half a cent": {4, 30_000, 100_000_000, 21, 20*dollar - dollar/200, true},
-		"a loss of 6 USD":       {4, 30_000, 100_000_000, 500, 470 * dollar, false},
-		"large collateral":      {4, 30_000, 100_000_000, 1_500, 1_500 * dollar, false},
-		"a solvent borrower":    {4, 350, 1_000_000, 41_000, 41_000 * dollar, false},
-		"version 3":             {3, 30_000, 100_000_000, 500, 500 * dollar, false},
+		"small collateral":      {30_000, 100_000_000, 500, 500 * dollar, true},
+		"a loss of half a cent": {30_000, 100_000_000, 21, 20*dollar - dollar/200, true},
+		"a loss of 6 USD":       {30_000, 100_000_000, 500, 470 * dollar, false},
+		"large collateral":      {30_000, 100_000_000, 1_500, 1_500 * dollar, false},
+		"a solvent borrower":    {350, 1_000_000, 41_000, 41_000 * dollar, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHunt(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = tc.version }))
+			h := newHunt(t, apitest.NewWithKeys(t))
 			h.lend(100_000)
 			id := h.borrower(tc.debt, map[string]uint64{"btc": tc.sats})
 			h.feed("usdt.eth", 10_000_000_000)

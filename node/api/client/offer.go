@@ -17,9 +17,6 @@ const (
 	StandingOfferLifetime = 365 * 24 * time.Hour
 )
 
-// offerRules is the rules version that introduced offers.
-const offerRules = 3
-
 // OfferTerms are the terms of an offer to repay with collateral. Amounts are base units.
 type OfferTerms struct {
 	Pool           string    // whose debt is repaid
@@ -76,9 +73,6 @@ func (c *Client) PrepareOffer(ctx context.Context, signer address.CAIP10, accoun
 	cl, err := c.Cluster(ctx)
 	if err != nil {
 		return Action{}, err
-	}
-	if cl.Version < offerRules {
-		return Action{}, fmt.Errorf("repaying with collateral requires protocol version %d, which this cluster has not adopted yet", offerRules)
 	}
 	cmd, err := t.Command(g, cl.LedgerTime)
 	if err != nil {

@@ -36,10 +36,18 @@ var (
 	// ErrNonceGap means that an earlier attempt at a payment has a nonce that the account has not reached. Submit Cancel
 	// requests until it has. Borrow and Withdraw do so themselves.
 	ErrNonceGap = errors.New("an earlier signed request is waiting for an unused nonce, so nothing was signed: submit a Cancel request (coffer cancel), and try again")
-
-	// errFarNonce is never resolved automatically. Only a node's word shows the gap, and a lie must not erase a record.
-	errFarNonce = errors.New("an earlier signed request has a nonce far above the one that this node reports, so nothing was signed: use another node, or see KI-88 in docs/known-issues.md")
 )
+
+// farNonceError refuses a payment while messages hold a nonce that is too far ahead to be reached with Cancel requests.
+// Either the node reports a false nonce, or a release before 0.7.0 signed them at a lying node without a proof. Only the
+// user can remove them, because only a node's word shows the gap, and a lie must not erase a record.
+func farNonceError(attempts []record, due uint64) error {
+	last := slices.MaxFunc(attempts, func(x, y record) int { return x.expires.Compare(y.expires) })
+	return fmt.Errorf("an earlier signed request has nonce %d, far above the %d that this node reports, so nothing was signed: use another node. "+
+		"If other operators' nodes agree, wait until the request has expired (%s), check the account's payouts, and remove the entries "+
+		"with that nonce from the record of payments (for the command line, the .sent file beside the wallet)",
+		last.nonce, due, last.expires.Format(time.RFC3339))
+}
 
 // AlreadyDone is the error of a payment that was not made, because an earlier one was or may have been executed
 // although its caller got an error. Check the account before you pay again. IsCode knows it as ALREADY_DONE.
@@ -142,20 +150,20 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
 		if next.isPayment() && !opensLoan(next.action) && next.nonce < c.payments.certifiedNonce(next.account, 0) {
 			return ErrUncertified
 		}
-		if err := c.checkFreshNonce(ctx, cl, &next); err != nil {
+		if err := c.checkFreshNonce(ctx, &next); err != nil {
 			return err
 		}
 		return c.renderApart(ctx, a)
 	}
 	held := attempts[0]
-	due, done, err := c.outcomeOf(ctx, cl, attempts, &next)
+	due, done, err := c.outcomeOf(ctx, attempts, &next)
 	switch {
 	case err != nil:
 		return err
 	case done != nil:
 		return c.conclude(ctx, a, done, &next)
 	case !opensLoan(held.action) && due+storedResults < held.nonce && next.isPayment():
-		return errFarNonce
+		return farNonceError(attempts, due)
 	case !opensLoan(held.action) && due < held.nonce && next.isPayment():
 		return ErrNonceGap
 	case !opensLoan(held.action) && due < held.nonce:
@@ -263,7 +271,7 @@ func (p *Payments) holding(list []record, next *record) []record {
 
 // outcomeOf finds out what became of the messages with one nonce. It returns the one that was or may have been
 // executed, or else the nonce that the node reports as due if that is not above theirs.
-func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, next *record) (due uint64, done *record, err error) {
+func (c *Client) outcomeOf(ctx context.Context, attempts []record, next *record) (due uint64, done *record, err error) {
 	held := attempts[0]
 	for i, r := range attempts {
 		if r.Outcome != nil && (done == nil || r.Outcome.Code != "") {
@@ -274,12 +282,7 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 		return 0, done, nil
 	}
 	if done != nil { // The result has left the row, but the node's history may have it.
-		if quick, err := c.hasQuickRoots(ctx, cl); err == nil && !quick {
-			if _, found, err := c.believeNodes(ctx, attempts, held.nonce+storedResults+1, true); !errors.Is(err, ErrUncertified) {
-				return 0, found, err
-			}
-		}
-		found, _, _ := c.lookUp(ctx, attempts)
+		found, _ := c.lookUp(ctx, attempts)
 		return 0, cmp.Or(found, done), nil
 	}
 	if due = next.nonce; opensLoan(held.action) {
@@ -288,75 +291,44 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 	if err != nil || due <= held.nonce {
 		return due, nil, err
 	}
-	if next.isPayment() {
-		row := c.certifiedRow(ctx, held.account)
-		if err := c.settle(ctx, held.account, row); err != nil {
-			return 0, nil, err
-		}
-		if row.Nonce > held.nonce {
-			return 0, nil, errAgain
-		}
-		// A reused loan ID begins with a high nonce, and a node's history then has the openings of its earlier loans too.
-		reused := opensLoan(held.action) && due > held.nonce+storedResults
-		if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick || reused {
-			return 0, nil, cmp.Or(err, ErrUncertified)
-		}
-	}
-	return c.believeNodes(ctx, attempts, due, next.isPayment())
-}
-
-// believeNodes is outcomeOf without a proof. It serves requests that are not payments, and payments before protocol
-// version 6, whose proof can take a minute. The rejection of a payment must be confirmed.
-func (c *Client) believeNodes(ctx context.Context, attempts []record, due uint64, payment bool) (uint64, *record, error) {
-	held := attempts[0]
-	done, rejected, err := c.lookUp(ctx, attempts)
-	if done != nil || err != nil {
+	if !next.isPayment() {
+		done, err = c.believeNode(ctx, attempts)
 		return 0, done, err
 	}
-	// A node that knows none of the messages has rejected them only if the nonce's result is still in the row.
-	denies := func(due uint64, rejected bool) bool {
-		return due > held.nonce && (rejected || due-held.nonce <= storedResults)
+	row := c.certifiedRow(ctx, held.account)
+	if err := c.settle(ctx, held.account, row); err != nil || row.Nonce > held.nonce {
+		return 0, nil, cmp.Or(err, errAgain)
 	}
-	if payment && !denies(due, rejected) {
-		held.Outcome = &Request{}
-		return 0, &held, nil
+	return 0, nil, ErrUncertified
+}
+
+// believeNode is outcomeOf for requests that are not payments, which need no proof. It forgets the messages unless the
+// node reports that one was executed.
+func (c *Client) believeNode(ctx context.Context, attempts []record) (*record, error) {
+	if done, err := c.lookUp(ctx, attempts); done != nil || err != nil {
+		return done, err
 	}
-	if payment && len(c.others) > 0 {
-		_, _, err := Confirmed(ctx, c.nodes(), held.account, func(ctx context.Context, node *Client) (bool, error) {
-			due, err := node.dueNonce(ctx, held.account)
-			done, rejected, unknown := node.lookUp(ctx, attempts)
-			if err = errors.Join(err, unknown); err == nil && (done != nil || !denies(due, rejected)) {
-				err = ErrUncertified
-			}
-			return true, err
-		})
-		if err != nil {
-			return 0, nil, ErrUncertified
-		}
-	}
-	return 0, nil, cmp.Or(c.payments.update(ctx, func(list []record) []record {
+	return nil, cmp.Or(c.payments.update(ctx, func(list []record) []record {
 		return slices.DeleteFunc(list, func(r record) bool {
 			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
 		})
 	}), errAgain)
 }
 
-// lookUp asks the node which of the messages was executed, or whether the ledger has rejected one.
-func (c *Client) lookUp(ctx context.Context, attempts []record) (done *record, rejected bool, err error) {
+// lookUp asks the node which of the messages was executed.
+func (c *Client) lookUp(ctx context.Context, attempts []record) (done *record, err error) {
 	for _, r := range slices.Backward(attempts) {
 		var found Request
 		switch err := c.Get(ctx, "/v1/requests/"+r.id, url.Values{"account": {r.account}, "wait": {"0s"}}, &found); {
 		case IsCode(err, "UNKNOWN_REQUEST"):
 		case err != nil:
-			return nil, false, err
+			return nil, err
 		case found.succeeded():
 			found.ID, found.Account, r.Outcome = r.id, r.account, &found
-			return &r, false, nil
-		case found.Phase == "applied" && found.Code != "BAD_NONCE":
-			rejected = true
+			return &r, nil
 		}
 	}
-	return nil, rejected, nil
+	return nil, nil
 }
 
 // dueNonce returns the account's next nonce according to the node. It is 0 if the account does not exist.
@@ -442,12 +414,11 @@ func (c *Client) executedUnder(ctx context.Context, account, key string) (done *
 			return err
 		}
 		next := attempts[0]
-		cl, err := c.Cluster(ctx)
-		if err == nil {
+		if _, err = c.Cluster(ctx); err == nil { // It compares the node with the pin.
 			next.nonce, err = c.dueNonce(ctx, account)
 		}
 		if err == nil {
-			_, done, err = c.outcomeOf(ctx, cl, attempts, &next)
+			_, done, err = c.outcomeOf(ctx, attempts, &next)
 		}
 		return err
 	})
@@ -459,30 +430,16 @@ func (c *Client) executedUnder(ctx context.Context, account, key string) (done *
 
 // checkFreshNonce keeps a payment's nonce less than storedResults above the certified one. That bounds the gap that a
 // node can open, and lets the client see each result before its own payments push it out of the row.
-func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) error {
+func (c *Client) checkFreshNonce(ctx context.Context, next *record) error {
 	near := func(nonce uint64) bool { return next.nonce < nonce+storedResults }
 	if !next.isPayment() || opensLoan(next.action) || near(c.payments.certifiedNonce(next.account, 0)) {
 		return nil
-	}
-	quick, err := c.hasQuickRoots(ctx, cl)
-	if err != nil || !quick && len(c.others) == 0 {
-		return err
 	}
 	row := c.certifiedRow(ctx, next.account)
 	if err := c.settle(ctx, next.account, row); err != nil || near(row.Nonce) {
 		return cmp.Or(err, errAgain)
 	}
-	if quick {
-		return ErrUncertified
-	}
-	reached, _, _ := Confirmed(ctx, c.nodes(), next.account, func(ctx context.Context, node *Client) (bool, error) {
-		due, err := node.dueNonce(ctx, next.account)
-		return near(due), err
-	})
-	if !reached {
-		return ErrUncertified
-	}
-	return nil
+	return ErrUncertified
 }
 
 // fillingGaps prepares a payment, after it has used up any lower nonces with Cancel requests.

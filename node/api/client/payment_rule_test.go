@@ -6,9 +6,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -28,9 +28,13 @@ type hostileAccount struct {
 	id     string
 }
 
+// newHostileAccount starts a cluster whose genesis has the version. It migrates if it must.
 func newHostileAccount(t *testing.T, version uint64) hostileAccount {
 	t.Helper()
 	cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = version })
+	if cluster.View().NeedsMigration() {
+		cluster.Upgrade(ledger.NewestRules)
+	}
 	net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
 	defer net.Close()
 	net.fundedAccount("usdt.eth", 30_000_000_000)
@@ -98,46 +102,45 @@ func TestOnlyAPaymentWaitsForTheProofOfARejection(t *testing.T) {
 	a.expectLoans(1)
 }
 
-func TestBeforeVersion6ARejectionNeedsNoProof(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	if _, err := a.borrow(conduct{Proof: withheld}, tooMuch); err == nil {
-		t.Fatal("the loan was granted")
+// The genesis and the pin are those of a migrated cluster, so nothing contradicts the version that the node claims.
+func TestANodeThatClaimsAnOldVersionGetsNoPaymentWithoutProof(t *testing.T) {
+	for name, lie := range map[string]conduct{
+		"a false rejection": {Version: 5, Proof: withheld, Lookup: "HEALTH_FACTOR"},
+		"a far nonce":       {Version: 5, Proof: withheld, Nonce: farAhead},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newHostileAccount(t, 5)
+			pin := *a.Pin()
+			pin.Protocol = 0
+			a.Client = a.clientOf(a.nodes, &pin)
+			if lie.Lookup != "" {
+				_, _ = a.borrow(conduct{Version: 5, Answer: lie.Lookup}, 100) // It is executed.
+			}
+			before := len(a.nodes.messages())
+			if _, err := a.borrow(lie, 100); !errors.Is(err, client.ErrUncertified) || len(a.nodes.messages()) != before {
+				t.Errorf("%d messages were signed: %v", len(a.nodes.messages())-before, err)
+			}
+			a.expectLoans(before)
+		})
 	}
-	orPanic(a.borrow(conduct{Proof: withheld}, 100))
-	a.expectLoans(1)
 }
 
-func TestBeforeVersion6AnotherNodeMustConfirmARejection(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	a.ConfirmWith(a.clientOf(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if filepath.Base(r.URL.Path) == "proof" {
-			http.NotFound(w, r)
-		} else {
-			a.nodes.honest.ServeHTTP(w, r)
-		}
-	}), a.Pin()))
-	lie := conduct{Answer: "HEALTH_FACTOR", Lookup: "HEALTH_FACTOR", Proof: withheld}
-	for range 2 {
-		if _, err := a.borrow(lie, 100); err == nil {
-			t.Fatal("the node did not lie")
-		}
+func TestANodeThatWaitsForTheMigrationIsRetriedOrPassedOver(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	waiting := a.clientOf(api.New(apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 }), api.Config{}), a.Pin())
+	_, err := waiting.Borrow(t.Context(), a.signer, a.id, smallLoan)
+	if !client.IsCode(err, "UNAVAILABLE") || !client.Retryable(err) || !strings.Contains(err.Error(), "migrate") {
+		t.Errorf("a payment at that node: %v", err)
 	}
-	orPanic(a.borrow(conduct{Proof: withheld}, 100))
-	a.expectLoans(1)
-
-	if _, err := a.borrow(conduct{Proof: withheld}, tooMuch); err == nil {
+	signed := orPanic(a.Sign(a.signer, nil, orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, a.signer.ID(), a.id, smallLoan))))
+	if _, err := waiting.Post(t.Context(), signed); !client.IsCode(err, "UNAVAILABLE") || !client.Retryable(err) {
+		t.Errorf("a signed message at that node: %v", err)
+	}
+	a.ConfirmWith(waiting)
+	if _, err := a.borrow(conduct{}, tooMuch); err == nil {
 		t.Fatal("the loan was granted")
 	}
-	orPanic(a.borrow(conduct{Proof: withheld}, 100))
-	a.expectLoans(2)
-}
-
-func TestAPinnedVersionOutweighsTheNodeAndTheGenesis(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	_, _ = a.borrow(conduct{Answer: "HEALTH_FACTOR", Version: 6}, 100)
-	if _, err := a.borrow(conduct{Lookup: "HEALTH_FACTOR", Proof: withheld}, 100); !errors.Is(err, client.ErrUncertified) {
-		t.Errorf("the second attempt: %v", err)
-	}
+	orPanic(a.borrow(conduct{}, 100)) // It needs the proof of that rejection.
 	a.expectLoans(1)
 }
 
@@ -331,8 +334,8 @@ func TestTwoSuccessesAreTwoPayments(t *testing.T) {
 }
 
 // All nodes are honest, and none has ever reported a rejection. The error is a proxy's.
-func TestBeforeVersion6AnEvictedResultIsNoRejection(t *testing.T) {
-	a := newHostileAccount(t, 5)
+func TestAnEvictedResultIsNoRejection(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
 	a.ConfirmWith(a.clientOf(a.nodes, a.Pin()), a.clientOf(a.nodes, a.Pin()))
 	keyed := client.WithIdempotencyKey(t.Context(), "invoice")
 	a.nodes.behave(conduct{Answer: "proxy"}, nil)

@@ -36,20 +36,17 @@ func TestPeriodsAsPeopleTypeThem(t *testing.T) {
 	}
 }
 
-func TestAStatementNeedsANodeThatConfirmsThePeriod(t *testing.T) {
-	for confirmed, want := range map[string]string{"": "cannot limit a statement", "2024-01-01T00:00:00Z/..": "[-1.5 '=A1]"} {
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("X-Period", confirmed)
-			io.WriteString(w, "amount,note\n-1.5,=A1\n")
-		}))
-		t.Cleanup(node.Close)
-		c, err := New(node.URL, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		period, _ := ParsePeriod("2024", "")
-		if got := fmt.Sprint(c.Statement(t.Context(), "id", period)); !strings.Contains(got, want) {
-			t.Errorf("got %s, want %s", got, want)
-		}
+func TestAStatementEscapesFormulas(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "amount,note\n-1.5,=A1\n")
+	}))
+	t.Cleanup(node.Close)
+	c, err := New(node.URL, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	period, _ := ParsePeriod("2024", "")
+	if got, want := fmt.Sprint(c.Statement(t.Context(), "id", period)), "[-1.5 '=A1]"; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

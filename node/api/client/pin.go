@@ -32,7 +32,7 @@ type Pin struct {
 	Rotated *RotatedKeys `json:"rotated,omitempty"`
 	// Guardians are the escrow guardians that the user has pinned. They are never taken from a node.
 	Guardians []PinnedGuardian `json:"guardians,omitempty"`
-	// Protocol is a protocol version that the cluster is known to have reached. It is 0 before version 6.
+	// Protocol has no effect. Pins that release 0.6.0 stored have it.
 	Protocol uint64 `json:"protocol,omitempty"`
 }
 
@@ -49,9 +49,6 @@ func NewPin(cl *Cluster) (*Pin, error) {
 		return nil, errors.New("the cluster has no keys yet: try again when coffer status shows that key generation has finished")
 	}
 	p := &Pin{Cluster: cl.Cluster, Genesis: cl.Genesis, Chains: map[string]string{}}
-	if cl.Version >= quickRootsVersion {
-		p.Protocol = quickRootsVersion
-	}
 	for _, k := range cl.Keys {
 		p.Keys = append(p.Keys, PinnedKey{Key: k.Key, Scheme: k.Scheme, MasterPub: k.MasterPub})
 	}
@@ -133,8 +130,8 @@ var ErrNoAddress = errors.New("the address does not exist yet")
 // DepositAddress derives an account's address for an asset from the pinned keys, and returns it only if this node
 // names the same. With other nodes, it must be Confirmed. It follows a key rotation as FollowKeys does.
 //
-// From protocol version 6 on, a supply address from a single node also needs the account's proof, for which a new
-// account waits about two seconds. A repayment never waits.
+// A supply address from a single node also needs the account's proof, for which a new account waits about two
+// seconds. A repayment never waits.
 func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset, purpose string, others ...*Client) (Address, error) {
 	if c.Pin() == nil {
 		return Address{}, errNoPin
@@ -160,13 +157,10 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 }
 
 // ProveExistence keeps a node from pretending to have opened an account, whose addresses nobody would watch.
-// It waits briefly for the proof of a new account. Before protocol version 6, it checks nothing.
+// It waits briefly for the proof of a new account.
 func (c *Client) ProveExistence(ctx context.Context, account string) error {
 	if c.Pin() == nil {
 		return errNoPin
-	}
-	if quick, err := c.hasQuickRoots(ctx, new(Cluster)); err != nil || !quick { // The pin has the node's version.
-		return err
 	}
 	err := untilCertified(ctx, readWait, func() error {
 		if newestProof(ctx, c.nodes(), account) == nil {

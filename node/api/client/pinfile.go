@@ -61,7 +61,7 @@ func (p *Pin) Save(file string) error {
 	return saveJSON(file, p, "pin", "pin file", fmt.Errorf("pin file %s already exists and will not be overwritten", file))
 }
 
-// Update stores the pin's rotated keys and protocol version in an existing pin file, unless that has newer ones.
+// Update stores the pin's rotated keys in an existing pin file, unless that has newer ones.
 func (p *Pin) Update(file string) error {
 	stored, err := LoadPin(file)
 	if err != nil {
@@ -82,7 +82,7 @@ func (p *Pin) adopt(other *Pin) error {
 	if other.Generation() < p.Generation() {
 		return fmt.Errorf("it already has the newer key generation %d: run the command again", p.Generation())
 	}
-	p.Rotated, p.Protocol = other.Rotated, max(p.Protocol, other.Protocol)
+	p.Rotated = other.Rotated
 	return nil
 }
 

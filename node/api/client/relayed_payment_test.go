@@ -24,8 +24,8 @@ func (a hostileAccount) following() client.Action {
 }
 
 // The node is honest. A proxy fails one call, and forwards its message late. Nobody reports a rejection.
-func TestBeforeVersion6TheClientsOwnNonceIsNoRejection(t *testing.T) {
-	a := newHostileAccount(t, 5)
+func TestTheClientsOwnNonceIsNoRejection(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
 	second := a.following()
 	keyed := client.WithIdempotencyKey(t.Context(), "invoice")
 	a.nodes.behave(conduct{Holds: true, Answer: "INTERNAL"}, nil)

@@ -104,11 +104,11 @@ func (c *Client) compose(ctx context.Context, cmd address.Command) (Action, *Clu
 }
 
 // maxLifetimeSeconds bounds the life that a node can have a request given, because the node could hold the signed
-// request back for that long. Every release allows this life to a multisig.
+// request back for that long.
 const maxLifetimeSeconds = 24 * 60 * 60
 
 // WithLongestExpiry renders a prepared action again with the latest expiry that the ledger allows, for a signer who
-// needs time. It changes nothing if it was applied to the action before, or if the node does not report its limit.
+// needs time. It changes nothing if it was applied to the action before.
 func (c *Client) WithLongestExpiry(ctx context.Context, a Action) (Action, error) {
 	if a.longest {
 		return a, nil
@@ -119,13 +119,11 @@ func (c *Client) WithLongestExpiry(ctx context.Context, a Action) (Action, error
 	}
 	seconds := cl.MaxExpirySeconds
 	if a.Command.Signer.IsMultisig() {
-		seconds = cmp.Or(cl.MaxMultisigExpirySeconds, maxLifetimeSeconds)
+		seconds = cl.MaxMultisigExpirySeconds
 	}
-	if seconds > 0 {
-		now := cl.composing(a.Command.Signer, nil)
-		a.Command.Expires = max(now.Seconds+int64(min(seconds, maxLifetimeSeconds)), now.After+1)
-		a.Text = a.grammar.Render(&a.Command)
-	}
+	now := cl.composing(a.Command.Signer, nil)
+	a.Command.Expires = max(now.Seconds+int64(min(seconds, maxLifetimeSeconds)), now.After+1)
+	a.Text = a.grammar.Render(&a.Command)
 	a.ID, a.longest = TextID(a.Text), true
 	c.payments.notePrepared(a)
 	return a, nil
@@ -283,7 +281,7 @@ type LoanTerms struct {
 	MaxFee         string // of the payout, in the borrowed asset; "": what the node suggests now
 	RefundTo       string // CAIP-10, or an address of the collateral's chain
 
-	AutoReturn    bool   // the collateral goes to RefundTo once the debt is repaid (rules version 3)
+	AutoReturn    bool   // the collateral goes to RefundTo once the debt is repaid
 	OverpaymentTo string // with AutoReturn: CAIP-10, or an address of the pool's chain; "": it stays in the account
 
 	// FeeOnTop adds the maximum fee to Amount, so that To receives at least Amount. A payment link
@@ -469,7 +467,7 @@ func (c *Client) recorded(ctx context.Context, s Submission, send func(context.C
 	} else {
 		r = new(*from.earlier.Outcome)
 		c.SawWrite(r.LogIndex)
-		if known, _, _ := c.lookUp(ctx, []record{*from.earlier}); known != nil {
+		if known, _ := c.lookUp(ctx, []record{*from.earlier}); known != nil {
 			r.Status, r.Paid = known.Outcome.Status, known.Outcome.Paid
 		}
 	}
@@ -677,23 +675,18 @@ func IsCode(err error, code string) bool {
 	return errors.As(err, &p) && p.Code == code
 }
 
-// ErrNoAutoReturn is the error of a loan that asks for an automatic return under older rules.
-var ErrNoAutoReturn = errors.New("the automatic return of collateral requires protocol version 3, which this cluster has not adopted yet")
+// ErrNoAutoReturn is never returned.
+//
+// Deprecated: Every cluster offers the automatic return.
+var ErrNoAutoReturn = errors.New("this cluster does not offer the automatic return of collateral")
 
 // askAutoReturn adds the automatic return of the terms, if they have one, to an Open loan.
-func (c *Client) askAutoReturn(ctx context.Context, cmd *address.Command, t LoanTerms) error {
+func (c *Client) askAutoReturn(ctx context.Context, cmd *address.Command, t LoanTerms) (err error) {
 	if !t.AutoReturn {
 		if t.OverpaymentTo != "" {
 			return errors.New("an overpayment address requires the automatic return of collateral")
 		}
 		return nil
-	}
-	cl, err := c.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	if rules := (address.Grammar{Rules: cl.Version}); !rules.OffersAutoReturn() {
-		return ErrNoAutoReturn
 	}
 	cmd.AutoReturn = true
 	if t.OverpaymentTo != "" {

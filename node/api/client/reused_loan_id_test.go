@@ -19,8 +19,8 @@ import (
 )
 
 // honestNode never lies. /wait lets five days pass, and /fund sends collateral.
-func honestNode(t *testing.T, version uint64) exampleNetwork {
-	cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = version })
+func honestNode(t *testing.T) exampleNetwork {
+	cluster := apitest.NewWithKeys(t)
 	disk := nodehistory.Open(nodehistory.Config{Dir: t.TempDir(), Cluster: cluster.View().Cluster}) // as on a real node
 	t.Cleanup(func() { disk.Close() })
 	cluster.Remember(disk)
@@ -51,8 +51,8 @@ func otherOrder() client.LoanTerms {
 }
 
 // An order was pruned, another takes its ID, and the first is repeated before the next regular root.
-func TestReusedIDBeforeVersion6(t *testing.T) {
-	net := honestNode(t, 5)
+func TestReusedIDBeforeTheNextRoot(t *testing.T) {
+	net := honestNode(t)
 	c, signer, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
 	orPanic(openUnder(t.Context(), c, signer, "first", simpleLoan))
 	orPanic(http.Get(net.URL + "/wait")).Body.Close()
@@ -69,7 +69,7 @@ func TestReusedIDBeforeVersion6(t *testing.T) {
 
 // An order was pruned, and the loan that took its ID has had 16 requests.
 func TestReusedIDWithAFullRow(t *testing.T) {
-	net := honestNode(t, ledger.NewestRules)
+	net := honestNode(t)
 	c, signer, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
 	orPanic(openUnder(t.Context(), c, signer, "first", simpleLoan))
 	orPanic(http.Get(net.URL + "/wait")).Body.Close()
@@ -87,14 +87,11 @@ func TestReusedIDWithAFullRow(t *testing.T) {
 
 // Two openings without keys race for one ID, and the loser prepares again, as a program for release 0.5.0 does.
 func TestReusedIDAfterALostRace(t *testing.T) {
-	for name, c := range map[string]struct {
-		version uint64
-		reused  bool
-	}{"version 5, new ID": {5, false}, "version 5, reused ID": {5, true}, "version 6, reused ID": {6, true}} {
+	for name, reused := range map[string]bool{"new ID": false, "reused ID": true} {
 		t.Run(name, func(t *testing.T) {
-			net, ctx := honestNode(t, c.version), t.Context()
+			net, ctx := honestNode(t), t.Context()
 			cl, signer, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
-			if c.reused {
+			if reused {
 				orPanic(openUnder(ctx, cl, signer, "", simpleLoan))
 				orPanic(http.Get(net.URL + "/wait")).Body.Close()
 			}
@@ -114,7 +111,7 @@ func TestSDKReusedID(t *testing.T) {
 	if os.Getenv("COFFER_SDK") == "" {
 		t.Skip("build the SDK and set COFFER_SDK=1")
 	}
-	net := honestNode(t, 5)
+	net := honestNode(t)
 	c, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
 	pin := string(orPanic(json.Marshal(c.Pin())))
 	if out, err := exec.CommandContext(t.Context(), "node", "../../../sdk/dist/test/loan-key-cases.js", "anotherOrdersLoan", net.URL, pin).CombinedOutput(); err != nil {

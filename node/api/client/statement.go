@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -178,15 +177,12 @@ func (p Period) String() string {
 }
 
 // rawAnswer receives a response that is not JSON.
-type rawAnswer struct {
-	header http.Header
-	body   []byte
-}
+type rawAnswer struct{ body []byte }
 
 var numberPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
 
 // Statement returns the lines of an account's statement for a period, beginning with the names of
-// the columns. It fails if the node does not confirm the period, which release 0.3.0 ignores.
+// the columns.
 func (c *Client) Statement(ctx context.Context, account string, p Period) ([][]string, error) {
 	query := url.Values{}
 	for name, t := range map[string]time.Time{"from": p.From, "to": p.To} {
@@ -196,9 +192,6 @@ func (c *Client) Statement(ctx context.Context, account string, p Period) ([][]s
 	}
 	var answer rawAnswer
 	err := c.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/statement", query, &answer)
-	if len(query) > 0 && (IsCode(err, "UNKNOWN_PATH") || err == nil && answer.header.Get("X-Period") == "") {
-		return nil, errors.New("this node's release cannot limit a statement to a period: use a node with a newer release, or export the whole history")
-	}
 	if err != nil {
 		return nil, err
 	}

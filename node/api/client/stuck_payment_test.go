@@ -2,8 +2,11 @@ package client_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -40,19 +43,26 @@ func TestARepaymentDoesNotLiftTheBoundOnNonces(t *testing.T) {
 	a.paysAtAnHonestNode()
 }
 
-func TestBeforeVersion6OtherNodesKeepAFarNonceFromBeingSigned(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
-	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
-	a.paysAtAnHonestNode()
-}
-
+// The record is one that a release before 0.7.0 could leave behind at a lying node.
 func TestAFarNonceIsExplainedInsteadOfFilled(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
-	if _, err := a.borrow(conduct{}, 100); err == nil || !strings.Contains(err.Error(), "use another node") || len(a.nodes.messages()) != 1 {
-		t.Errorf("%d messages were signed: %v", len(a.nodes.messages()), err)
+	a := newHostileAccount(t, ledger.NewestRules)
+	action := orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, a.signer.ID(), a.id, smallLoan))
+	stuck := client.Submission{Text: strings.Replace(action.Text, "Nonce: 1\n", fmt.Sprintf("Nonce: %d\n", farAhead), 1)}
+	file := filepath.Join(t.TempDir(), "payments")
+	if err := os.WriteFile(file, orPanic(json.Marshal([]client.Submission{stuck})), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	a.KeepPayments(client.NewPayments(client.PaymentFile(file)))
+	_, err := a.borrow(conduct{}, 100)
+	for _, want := range []string{"use another node", strconv.Itoa(farAhead), time.Unix(action.Command.Expires, 0).UTC().Format(time.RFC3339)} {
+		if err == nil || !strings.Contains(err.Error(), want) || len(a.nodes.messages()) > 0 {
+			t.Errorf("%d messages were signed, and the error must contain %q: %v", len(a.nodes.messages()), want, err)
+		}
+	}
+	if err := os.Remove(file); err != nil {
+		t.Fatal(err)
+	}
+	a.paysAtAnHonestNode()
 }
 
 // A service of 0.5.0 relays its users' messages. Every node is honest.

@@ -44,7 +44,7 @@ type Sale struct {
 	Penalty        string    `json:"penalty,omitempty" doc:"The part of the collateral that exceeds the value of the debt, in base units. For an offer, it is the discount."`
 }
 
-// Summary returns what has become of an account's collateral and debt. Nodes before release 0.5.0 lack this route.
+// Summary returns what has become of an account's collateral and debt.
 func (c *Client) Summary(ctx context.Context, account string) (*Summary, error) {
 	return get[Summary](ctx, c, "/v1/accounts/"+url.PathEscape(account)+"/summary")
 }

@@ -13,8 +13,8 @@ type Treasuries struct {
 	FloatOffers []FloatOffer `json:"floatOffers" doc:"The tokens that are for sale to refill a float, by pool."`
 }
 
-// Treasury is the balance and the income statement of one pool's treasury. The income statement
-// begins when protocol version 4 takes effect.
+// Treasury is the balance and the income statement of one pool's treasury. In a cluster that is older than
+// release 0.4.0, the income statement omits the time before its upgrade.
 type Treasury struct {
 	Pool           string `json:"pool"`
 	Symbol         string `json:"symbol"`

@@ -65,7 +65,7 @@ type Position struct {
 	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound. It is 0 for a custodian's kept coin."`
 	Suspense         *Claims `json:"suspense,omitempty"`
 
-	Unfinal string `json:"unfinal,omitempty" doc:"The part of supplied that a reorganization can still take back, in base units. From protocol version 6 on, it pays for no liquidation, and a payout that depends on it waits."`
+	Unfinal string `json:"unfinal,omitempty" doc:"The part of supplied that a reorganization can still take back, in base units. It pays for no liquidation, and a payout that depends on it waits."`
 
 	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"The code with which an amount above maxBorrow is rejected."`
 	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"The code with which an amount above maxWithdraw is rejected."`
@@ -95,7 +95,7 @@ type Claims struct {
 
 	Pledged bool `json:"pledged,omitempty" doc:"True if the amount protects the account's loan, and so cannot be claimed. It becomes collateral once its pool is not paused and has a reliable price."`
 
-	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. Under protocol version 5, the supply cap or the cover limit must have suspended it, and the pool must not be frozen."`
+	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan."`
 }
 
 // Address is an address of the cluster, with what a client needs to derive it.
@@ -173,7 +173,7 @@ type Loan struct {
 
 	Receipt string `json:"receipt,omitempty" doc:"Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan."`
 
-	RefundFeeGrows bool `json:"refundFeeGrows,omitempty" doc:"True for a loan that was opened under protocol version 6 or later. The fee limit of each of its returns doubles with each day of waiting, up to half of the amount."`
+	RefundFeeGrows bool `json:"refundFeeGrows,omitempty" doc:"True if the fee limit of each of the loan's returns doubles with each day of waiting, up to half of the amount. Only loans that were opened before the cluster adopted this rule lack it."`
 }
 
 // Result is the stored result of a request.
@@ -280,7 +280,7 @@ type AtRisk struct {
 	Meta
 	Accounts []AtRiskAccount `json:"accounts"`
 	Escrows  []AtRiskEscrow  `json:"escrows,omitempty" doc:"The escrow loans on this page that are unhealthy or due. They are liquidated whole, and are never among accounts."`
-	Order    string          `json:"order,omitempty" doc:"The value debt if the list is ordered by debt. Absent if it is ordered by account ID, as it always is before release 0.5.0."`
+	Order    string          `json:"order,omitempty" doc:"The value debt if the list is ordered by debt. Absent if it is ordered by account ID."`
 	Next     string          `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
@@ -294,7 +294,7 @@ type AtRiskAccount struct {
 	Debt              string    `json:"debtValue"`
 	Since             time.Time `json:"since" doc:"The time at which the ledger first found the health factor below 1."`
 	Code              string    `json:"code" doc:"OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT."`
-	BadDebt           string    `json:"badDebtValue,omitempty" doc:"Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize."`
+	BadDebt           string    `json:"badDebtValue,omitempty" deprecated:"true" doc:"Always absent, because the ledger books bad debt by itself."`
 }
 
 // Proof shows that an account is included in a certified state root, for coffer verify-proof.
@@ -363,7 +363,7 @@ type Return struct {
 	Pool    string `json:"pool"`
 	To      string `json:"to" doc:"The return address, in CAIP-10 form."`
 	MaxFee  string `json:"maxFee" doc:"The maximum fee for one payout, in base units of the pool's asset."`
-	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: before protocol version 6, a payout was refunded and will not be repeated, so the owner must withdraw the funds."`
+	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds. Only loans from before a protocol upgrade can have this state."`
 	Waits   string `json:"waits,omitempty" doc:"The code that blocked the last attempt, such as NO_LIQUIDITY."`
 	Outflow uint64 `json:"outflow,omitempty" doc:"The number of the latest payout of this return."`
 

@@ -20,9 +20,9 @@ type Member struct {
 	Heights   []Height   `json:"heights"`
 	Blamed    *Blamed    `json:"blamed,omitempty" doc:"Misbehavior in signing that has been proven against the member since it joined."`
 
-	Connection string `json:"connection,omitempty" enum:"connected,preparing-keys,unreachable,different-genesis" doc:"The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim. Nodes of earlier releases omit this field."`
+	Connection string `json:"connection,omitempty" enum:"connected,preparing-keys,unreachable,different-genesis" doc:"The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim."`
 
-	Obstacles []Obstacle `json:"obstacles,omitempty" doc:"What keeps the member from signing. Absent if nothing does. A member that runs a release before 0.6.0 can only be found offline."`
+	Obstacles []Obstacle `json:"obstacles,omitempty" doc:"What keeps the member from signing. Absent if nothing does."`
 }
 
 // Obstacle is a reason why a member cannot sign.
@@ -86,11 +86,11 @@ type Chain struct {
 
 	FloatTargets map[string]string `json:"floatTargets,omitempty" doc:"The amount of the native coin that each float is configured to start with, in base units, by vault role."`
 
-	Title        string `json:"title,omitempty" doc:"The network's name for people, such as Bitcoin, Base or Arbitrum One. Nodes of earlier releases omit it."`
+	Title        string `json:"title,omitempty" doc:"The network's name for people, such as Bitcoin, Base or Arbitrum One."`
 	Kind         string `json:"kind,omitempty" doc:"The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Litecoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks."`
 	Stalled      bool   `json:"stalled,omitempty" doc:"True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there."`
 	TokenReturns bool   `json:"tokenReturns,omitempty" doc:"True if unlisted tokens can be returned on this network."`
-	SpareSigners *int   `json:"spareSigners,omitempty" doc:"The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys, and from nodes of earlier releases."`
+	SpareSigners *int   `json:"spareSigners,omitempty" doc:"The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys."`
 }
 
 // LocalChain is the responding node's view of a chain.
@@ -142,7 +142,7 @@ type Cluster struct {
 	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction."`
 	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"The same as expireAfter, for multisig (P2WSH) signers."`
 
-	MaxExpirySeconds         uint64 `json:"maxExpirySeconds,omitempty" doc:"How far after the ledger time a request may expire, in seconds. Nodes of earlier releases omit this field."`
+	MaxExpirySeconds         uint64 `json:"maxExpirySeconds,omitempty" doc:"How far after the ledger time a request may expire, in seconds."`
 	MaxMultisigExpirySeconds uint64 `json:"maxMultisigExpirySeconds,omitempty" doc:"The same as maxExpirySeconds, for multisig (P2WSH) signers."`
 
 	SigningDelayedSince *time.Time `json:"signingDelayedSince,omitempty" doc:"Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began."`
@@ -173,7 +173,7 @@ type Status struct {
 	NotReady   []string             `json:"notReady,omitempty"`
 	Cluster    string               `json:"cluster"`
 	Checkpoint string               `json:"checkpoint,omitempty" doc:"The newest certified head as HEIGHT:HEAD. The operator of a joining node needs it."`
-	Pin        string               `json:"pin,omitempty" doc:"The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins. Absent under protocol version 1, where checkpoint is enough."`
+	Pin        string               `json:"pin,omitempty" doc:"The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins."`
 	Epoch      uint64               `json:"epoch"`
 	N          int                  `json:"n"`
 	M          int                  `json:"m"`
@@ -220,11 +220,11 @@ type Need struct {
 type Custody struct {
 	Asset    string     `json:"asset"`
 	Height   uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
-	Counted  *time.Time `json:"counted,omitempty" doc:"The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0."`
+	Counted  *time.Time `json:"counted,omitempty" doc:"The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one."`
 	Amount   string     `json:"amount" doc:"The balance at the cluster's addresses, in base units."`
 	Leaving  string     `json:"leaving" doc:"The amount that the cluster's own transactions had paid out by that block but that the ledger still included, in base units."`
 	Books    string     `json:"books" doc:"The amount that custody must hold according to the ledger, in base units."`
-	MustHold string     `json:"mustHold,omitempty" doc:"What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too. Absent from nodes before release 0.6.0."`
+	MustHold string     `json:"mustHold,omitempty" doc:"What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too."`
 	Nobodys  string     `json:"unattributed" doc:"The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too."`
 	AtGas    string     `json:"unattributedAtGas" doc:"On Ethereum, the part of unattributed that is in the gas vault. The rest is in the hot vault."`
 	Missing  string     `json:"missing" doc:"The shortfall of custody, in base units."`
@@ -254,7 +254,7 @@ type PendingChange struct {
 
 // Rotation is the progress of a key rotation.
 type Rotation struct {
-	Escrows uint64 `json:"openEscrowLoans,omitempty" doc:"The number of open escrow loans under retired keys. Their coins cannot be moved. Before protocol version 5, Bitcoin stays unmoved until they have ended."`
+	Escrows uint64 `json:"openEscrowLoans,omitempty" doc:"The number of open escrow loans under retired keys. Their coins cannot be moved."`
 
 	Generation  uint64     `json:"generation" doc:"The generation of the newest keys. The first keys are generation 1."`
 	Epoch       uint64     `json:"epoch" doc:"The epoch that introduced them."`
@@ -309,7 +309,7 @@ type CapLeft struct {
 	Left     string `json:"left"`
 
 	// The name is not "surplus", by which released SDKs recognize an escrow and its amounts in satoshis.
-	RecentInflow string `json:"recentInflow,omitempty" doc:"Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on."`
+	RecentInflow string `json:"recentInflow,omitempty" doc:"Recent deposits and repayments that can leave in addition to left, in base units."`
 }
 
 // LocalStatus is the status that only the node itself knows.

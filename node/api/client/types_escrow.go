@@ -43,8 +43,8 @@ type EscrowSettings struct {
 // EscrowPoolOffer is what one pool offers to a new escrow loan.
 type EscrowPoolOffer struct {
 	Pool      string `json:"pool"`
-	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest of a loan that opens now, in basis points. Absent under protocol version 4, where loans pay the pool's variable rate."`
-	Liquidity string `json:"liquidity" doc:"The largest loan that the pool can pay now, in base units. From protocol version 5 on, it keeps the pool within its optimal utilization. Caps may allow less."`
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest of a loan that opens now, in basis points."`
+	Liquidity string `json:"liquidity" doc:"The largest loan that the pool can pay now, in base units. It keeps the pool within its optimal utilization. Caps may allow less."`
 }
 
 // FixedRate returns the yearly rate of a new loan from a pool in basis points, or 0 if it has no fixed rate.
@@ -74,7 +74,7 @@ type Escrow struct {
 	Address string       `json:"address" doc:"The escrow's Bitcoin address. Never show it on a node's word: verify the terms, derive the address from them, and compare."`
 	Phase   string       `json:"phase" enum:"WAITING,ACTIVE,SEIZED,COLLECTING,CLOSED,EXPIRED" doc:"WAITING: the loan is not granted yet. ACTIVE: it is granted. SEIZED: a liquidator has paid, and the guardians are asked to sign. COLLECTING: they have signed, and the collection is not final. CLOSED: every remaining coin gets a permit. EXPIRED: nothing was collected, and the debt was written off."`
 	Ending  string       `json:"ending,omitempty" enum:"repaid,collected,lapsed,cancelled,exit,spent" doc:"Why the escrow is CLOSED or EXPIRED. lapsed: it was not granted in time. cancelled: a key rotation or a disaster recovery came first. exit: the exit height was reached. spent: a transaction that the ledger did not plan spent a coin."`
-	Unpaid  bool         `json:"unpaid,omitempty" doc:"True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed."`
+	Unpaid  bool         `json:"unpaid,omitempty" doc:"True if the loan's payout was refunded, and the loan is therefore charged neither interest nor a fee. The ending repaid then means that nothing is owed."`
 	Status  string       `json:"status" doc:"The status from the point of view of the borrower."`
 	Waits   string       `json:"waits,omitempty" doc:"While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow."`
 	Detail  string       `json:"detail" doc:"The state in a sentence or two, with the borrower's next step."`
@@ -105,7 +105,7 @@ type Escrow struct {
 	HealthShown      *string `json:"healthFactorShown" example:"1.40"`
 	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals."`
 
-	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4."`
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, which only loans from before a protocol upgrade can."`
 	TotalDue  string `json:"totalDue,omitempty" doc:"The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead."`
 
 	Collection *Collection `json:"collection,omitempty" doc:"The liquidation, while the escrow is SEIZED or COLLECTING and after it is final."`
@@ -196,7 +196,7 @@ type EscrowPreview struct {
 	HealthShown      string       `json:"healthFactorShown" example:"1.40"`
 	LiquidationPrice string       `json:"liquidationPrice" doc:"The price of bitcoin at which the loan could be liquidated, in USD with 8 decimals."`
 
-	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest, in basis points. Absent under protocol version 4, where the loan pays the pool's variable rate."`
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest, in basis points."`
 	TotalDue  string `json:"totalDue,omitempty" doc:"The debt at dueHeight if the loan were granted now, in base units. Absent for a variable rate."`
 }
 

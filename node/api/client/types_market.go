@@ -75,7 +75,7 @@ type Pool struct {
 	CoverBps      uint64   `json:"coverBps" doc:"The first-loss cover, in basis points of deposits."`
 	ClearingRate  string   `json:"clearingRate" doc:"The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left."`
 
-	RateModel *RateModel `json:"rateModel,omitempty" doc:"The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it."`
+	RateModel *RateModel `json:"rateModel,omitempty" doc:"The parameters that determine the borrow APR from the utilization."`
 
 	PricedAs string `json:"pricedAs,omitempty" doc:"The symbol whose price the asset has, if it is not its own."`
 

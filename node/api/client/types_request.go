@@ -48,7 +48,7 @@ type RenderRequest struct {
 	Collateral     string    `json:"collateral,omitempty" doc:"For Open loan and Open escrow, the collateral, in base units."`
 	CollateralPool string    `json:"collateralPool,omitempty" doc:"For Open loan, Liquidate, Repay with collateral and Fill offer, the ID of the collateral's pool."`
 	RefundTo       string    `json:"refundTo,omitempty" doc:"For Open loan, the collateral return address, in CAIP-10 form. For Open escrow, the Bitcoin address for the surplus of a liquidation."`
-	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3."`
+	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"For Open loan, return the collateral to refundTo once the debt is repaid."`
 	OverpaymentTo  string    `json:"overpaymentTo,omitempty" doc:"With autoReturn, the CAIP-10 address to which an overpayment is returned. By default, an overpayment stays in the account."`
 	Borrower       string    `json:"borrower,omitempty" doc:"For Liquidate and Fill offer, the ID of the borrower's account."`
 	AutoWithdrawTo string    `json:"autoWithdrawTo,omitempty" doc:"For Liquidate, the CAIP-10 address to which the seized collateral is paid out. By default, it stays in the account."`
@@ -64,7 +64,7 @@ type RenderRequest struct {
 
 	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw, Open loan and Open escrow, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
 
-	Salt string `json:"salt,omitempty" doc:"For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return. Requires protocol version 5."`
+	Salt string `json:"salt,omitempty" doc:"For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return."`
 
 	Key    string `json:"key,omitempty" doc:"For Open escrow, the borrower's untweaked public key in hex, x-only or compressed."`
 	Blocks uint64 `json:"blocks,omitempty" doc:"For Open escrow, the number of Bitcoin blocks until the loan is due, from 4320 to 48240."`

@@ -26,8 +26,10 @@ func UnsignedLoanNoticeFor(returnTo address.CAIP10) string {
 }
 
 var (
-	// ErrNoUnsignedLoans is the error of an unsigned loan under an older protocol version.
-	ErrNoUnsignedLoans = errors.New("a loan without a signature requires protocol version 5, which this cluster has not adopted yet")
+	// ErrNoUnsignedLoans is never returned.
+	//
+	// Deprecated: Every cluster offers unsigned loans.
+	ErrNoUnsignedLoans = errors.New("this cluster does not offer loans without a signature")
 	// ErrNoReceipt is the error of a text that contains neither a receipt nor its link.
 	ErrNoReceipt = errors.New("the text contains no link to a receipt")
 )
@@ -35,13 +37,6 @@ var (
 // PrepareUnsignedLoan prepares a simple loan that needs no signature, with a random salt and the
 // automatic return. Keep its Text, which is the loan's receipt.
 func (c *Client) PrepareUnsignedLoan(ctx context.Context, t LoanTerms) (Action, error) {
-	cl, err := c.Cluster(ctx)
-	if err != nil {
-		return Action{}, err
-	}
-	if rules := (address.Grammar{Rules: cl.Version}); !rules.OffersUnsignedLoans() {
-		return Action{}, ErrNoUnsignedLoans
-	}
 	cmd := address.Command{Action: address.ActionOpenLoan, Unsigned: true, CollateralPool: t.CollateralPool}
 	_, _ = rand.Read(cmd.Salt[:]) // It never fails.
 	t.AutoReturn = true
@@ -76,7 +71,7 @@ func (c *Client) ReceiptOf(ctx context.Context, account string) (Action, error) 
 	switch {
 	case IsCode(err, "UNKNOWN_ACCOUNT"), err == nil && len(found.Controllers) == 0:
 		return Action{}, fmt.Errorf("the cluster has no terms for account %x: if it is a loan that was not funded in time, use the receipt that you saved, "+
-			"or wait until its deposit is credited, which restores a loan that was pruned under protocol version 6 or later", id)
+			"or wait until its deposit is credited, which restores the loan if the cluster has kept its terms", id)
 	case err != nil:
 		return Action{}, err
 	}

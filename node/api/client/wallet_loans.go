@@ -6,20 +6,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
-const (
-	// maxLoanNonce is the number of nonces among which a node looks for a wallet's loans.
-	maxLoanNonce = 8192
-	// maxProbeGap is the number of consecutive unused nonces that ends the search on an older node.
-	maxProbeGap = 10
-	// probeEvery makes at most 40 requests a second; a node allows 50.
-	probeEvery = 25 * time.Millisecond
-)
+// maxLoanNonce is the number of nonces among which a node looks for a wallet's loans.
+const maxLoanNonce = 8192
 
 // LoansOf returns the account IDs of the simple loans that a wallet signed, in the order of their
 // nonces. Finished loans are included until the ledger prunes them. The wallet is a plain or
@@ -56,25 +49,18 @@ func (c *Client) ofWallet(ctx context.Context, wallet string, find func(context.
 
 func (c *Client) loansOf(ctx context.Context, signer address.CAIP10) (ids []string, err error) {
 	listed, err := get[WalletAccounts](ctx, c, "/v1/wallets/"+url.PathEscape(signer.String()))
-	older := IsCode(err, "UNKNOWN_PATH")
-	if !older && (err != nil || len(listed.Loans) == 0) {
+	if err != nil || len(listed.Loans) == 0 {
 		return nil, err
 	}
 	cl, err := c.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if older {
-		return c.probeLoans(ctx, cl.Cluster, signer)
-	}
 	return derivedIDs(listed.Loans, func(nonce uint64) [16]byte { return address.LoanID(cl.Cluster, signer, nonce) }), nil
 }
 
 func (c *Client) escrowsOf(ctx context.Context, signer address.CAIP10) ([]string, error) {
 	listed, err := get[WalletAccounts](ctx, c, "/v1/wallets/"+url.PathEscape(signer.String()))
-	if IsCode(err, "UNKNOWN_PATH") {
-		return nil, nil
-	}
 	if err != nil || len(listed.Escrows) == 0 {
 		return nil, err
 	}
@@ -99,30 +85,6 @@ func derivedIDs(listed []string, derive func(nonce uint64) [16]byte) (ids []stri
 		}
 	}
 	return ids
-}
-
-// probeLoans finds loans on a node that cannot list them, by trying ascending nonces.
-func (c *Client) probeLoans(ctx context.Context, cluster string, signer address.CAIP10) (ids []string, err error) {
-	pace := time.NewTicker(probeEvery)
-	defer pace.Stop()
-	for nonce, gap := uint64(0), 0; nonce < maxLoanNonce && gap < maxProbeGap; nonce++ {
-		<-pace.C
-		id := loanID(cluster, signer, nonce)
-		switch _, err := c.Account(ctx, id); {
-		case IsCode(err, "UNKNOWN_ACCOUNT"):
-			gap++
-		case err != nil:
-			return nil, err
-		default:
-			ids, gap = append(ids, id), 0
-		}
-	}
-	return ids, nil
-}
-
-func loanID(cluster string, signer address.CAIP10, nonce uint64) string {
-	id := address.LoanID(cluster, signer, nonce)
-	return hex.EncodeToString(id[:])
 }
 
 // HasDebt reports whether the account owes any asset.

@@ -9,7 +9,6 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -55,7 +54,7 @@ func take(ctx context.Context, s *session.Session, o *session.Payout, a []string
 	if err != nil {
 		return err
 	}
-	terms, err := readTerms(ctx, c, "", 1)
+	terms, err := c.Custodians(ctx, "", 1)
 	if err != nil {
 		return err
 	}
@@ -104,18 +103,6 @@ func coinAddress(to string, signer client.Signer, asset client.Asset) (string, e
 	return cli.PayTo("--to", cmp.Or(to, signer.ID().Address), asset, "")
 }
 
-// readTerms is Client.Custodians with an explanation for a cluster that cannot have custodians yet.
-func readTerms(ctx context.Context, c *client.Client, cursor string, limit int) (*client.Custodians, error) {
-	cluster, err := c.Cluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if needs := ledger.Custodians.Since(); cluster.Version < needs {
-		return nil, fmt.Errorf("custodians require protocol version %d, and this cluster runs version %d", needs, cluster.Version)
-	}
-	return c.Custodians(ctx, cursor, limit)
-}
-
 func returnTime(t *client.Custodians) string {
 	switch {
 	case t.ReturnSeconds%3600 == 0:
@@ -135,7 +122,7 @@ func newListCmd() *cobra.Command {
 		Long:    "Shows each custodian's coin, state and collateral. You can check a coin with any Bitcoin node or\nblock explorer.",
 		Example: "  coffer custodian list\n  coffer custodian list --json", Args: cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
-		all, err := readTerms(ctx, c, "", listPage)
+		all, err := c.Custodians(ctx, "", listPage)
 		for n := 1; err == nil && all.Next != "" && n < listPages; n++ {
 			var page *client.Custodians
 			if page, err = c.Custodians(ctx, all.Next, listPage); err == nil {

@@ -159,9 +159,6 @@ func (d *daemon) connect(ctx context.Context) (*custodian.Keeper, error) {
 	if outside, ok := signer.(*session.OutsideSigner); ok {
 		outside.Timeout = d.Timeout
 	}
-	if _, err := readTerms(ctx, c, "", 1); err != nil {
-		return nil, err
-	}
 	if _, err := c.Account(ctx, account); client.IsCode(err, "UNKNOWN_ACCOUNT") {
 		return nil, fmt.Errorf("%w (run coffer account open%s, and supply collateral)", err, d.ChosenFlags("with", "signer", "file", "pin", "dir", "api"))
 	}

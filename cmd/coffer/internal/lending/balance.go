@@ -144,7 +144,7 @@ func holdingRows(p *cli.Printer, x holding, summary *client.Summary, pools []cli
 		view.ActivityTable(p, withoutNodeText(x.Unfinished))
 	}
 	for _, t := range x.Unfinished {
-		if room := view.MaxDeposit(view.PoolIn(pools, t.Pool)); t.Kind == client.Supply && t.State != "CREDITED" && cli.IsLess(room, t.Amount) {
+		if room := view.PoolIn(pools, t.Pool).MaxDeposit; t.Kind == client.Supply && t.State != "CREDITED" && cli.IsLess(room, t.Amount) {
 			p.Remark("The deposit of " + cli.Human(t.Amount, t.Decimals, t.Symbol) + " exceeds the pool's room of " + cli.Human(room, t.Decimals, t.Symbol) + ", so it will probably be suspended.")
 		}
 	}

@@ -135,9 +135,9 @@ With --return-to, the collateral is returned to that address automatically once 
 and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
 until you withdraw them.
 
-From protocol version 6 on, --return-to also works if at most 1% of the loan is left to repay, or
-if the loan could not be paid out. That debt is settled from the collateral, with twice the
-liquidation penalty. The fee limit of a return doubles with each day of waiting, up to half of it.
+The automatic return also works if at most 1% of the loan is left to repay, or if the loan could not
+be paid out. That debt is settled from the collateral, with twice the liquidation penalty. The fee
+limit of a return doubles with each day of waiting, up to half of it.
 
 With --no-wallet, you sign nothing: the collateral's address commits to the terms, and you accept
 them by sending the collateral. The command saves a receipt, which coffer receipt reads.` + session.FeeOnTopHelp,
@@ -201,9 +201,6 @@ func (o *loanFlags) open(ctx context.Context, s *session.Session, a []string) er
 		action, err = c.PrepareUnsignedLoan(ctx, t)
 	} else {
 		action, err = c.PrepareLoan(ctx, signer.ID(), t)
-	}
-	if errors.Is(err, client.ErrNoAutoReturn) {
-		return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
 	}
 	if err != nil {
 		return session.ExplainLargeFee(err, asset)

@@ -20,7 +20,7 @@ func newBorrowCmd() *cobra.Command {
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "borrow AMOUNT|max ASSET", Short: "Borrow an asset against your collateral",
 		Long: "Borrows ASSET against the assets that your account has supplied, and pays it to the address in --to.\n" +
-			"From protocol version 4 on, any supply of ASSET in your account then repays the new debt.\n" +
+			"Any supply of ASSET in your account then repays the new debt.\n" +
 			"The amount max borrows as much as is possible now." + payoutHelp,
 		Example: "  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer borrow 0.1 btc --to bcrt1q… --with eth --yes --json",
 		Args:    cli.Args(cobra.ExactArgs(2)),

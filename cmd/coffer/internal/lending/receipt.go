@@ -37,9 +37,9 @@ func newReceiptCmd() *cobra.Command {
 verifying that the addresses commit to the terms. Name the loan by its receipt, its link, its
 account ID or the collateral's transaction ID.
 
-The cluster prunes a loan that received nothing. From protocol version 6 on, coins that arrive
-later are still returned. For a loan that an older version has pruned, pass the receipt or its
-link, and this command restores it so that they are.`,
+The cluster prunes a loan that received nothing, but still returns coins that arrive later. If the
+cluster has not kept the terms of a pruned loan, pass the receipt or its link, and this command
+restores the loan so that they are returned.`,
 		Example: "  coffer receipt loan-5f0c9a1e.txt",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, args []string) error {

@@ -25,7 +25,7 @@ type repayment struct {
 	Address client.Address `json:"address"`
 	Limits  session.Limits `json:"limits"`
 
-	Quote *client.DepositQuote `json:"quote,omitempty"` // of the whole debt; nodes of earlier releases give none
+	Quote *client.DepositQuote `json:"quote,omitempty"` // of the whole debt
 }
 
 func newRepayCmd() *cobra.Command {
@@ -74,6 +74,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		if cli.IsZero(out.Owed) {
 			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
+		if out.Quote == nil {
+			return errors.New("the node reports a debt without the amount that repays it: use another node")
+		}
 		var notes []string
 		if part != typed.Max {
 			out.Send, notes = partialRepayment(part, out.Quote, asset)
@@ -90,8 +93,6 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			case part != typed.Max:
 				p.Row("send", send)
 				p.Remark(strings.Join(notes, " "))
-			case out.Quote == nil:
-				p.Row("send", send+" within an hour to clear the debt")
 			default:
 				view.QuoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
 				switch {
@@ -185,9 +186,6 @@ func debtsOf(a *client.Account) (pools []string) {
 // partialRepayment returns the amount that was typed, or the smallest transfer that is credited if that is
 // more. The notes also say what is deducted from it.
 func partialRepayment(units string, q *client.DepositQuote, asset client.Asset) (_ string, notes []string) {
-	if q == nil {
-		return units, nil
-	}
 	if cli.IsLess(units, q.Minimum) {
 		notes = append(notes, cli.Exact(units, asset.Decimals, asset.Symbol)+" is too small to be credited, so the minimum is shown instead.")
 		units = q.Minimum

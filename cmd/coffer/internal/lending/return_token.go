@@ -37,25 +37,18 @@ even if the token rejects the transfer. Anybody can send you a worthless token w
 symbol, so return only a token that you sent yourself.
 
 The command shows the request with its fee, signs it with your wallet, and waits until it is
-accepted. On a terminal, it asks for confirmation unless you pass --yes or --json. Returns require
-protocol version 4.`,
+accepted. On a terminal, it asks for confirmation unless you pass --yes or --json.`,
 		Example: "  coffer return-token\n  coffer return-token 0xfB69… --to 0x71C7… --until-paid --timeout 1h\n" +
 			"  coffer return-token 0xfB69… --to 0x71C7… --network base --amount 2.5 --fee-pool usdc",
 		Args: cli.Args(cobra.MaximumNArgs(1)),
 	}, true, o.NamingLoans("return-token", func(ctx context.Context, s *session.Session, a []string) error {
-		var err error
 		switch {
 		case len(a) == 1:
-			err = o.send(ctx, s, a[0])
+			return o.send(ctx, s, a[0])
 		case o.To != "":
-			err = cli.Usagef("no token specified: pass its contract address, which coffer return-token without arguments lists")
-		default:
-			err = o.list(ctx, s)
+			return cli.Usagef("no token specified: pass its contract address, which coffer return-token without arguments lists")
 		}
-		if client.IsCode(err, "UNKNOWN_PATH") {
-			return errors.New("the node's release cannot return tokens: use a node with a newer release")
-		}
-		return err
+		return o.list(ctx, s)
 	}))
 	o.Flags(cmd)
 	f := cmd.Flags()

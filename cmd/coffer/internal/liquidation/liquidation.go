@@ -24,8 +24,7 @@ The repayment comes from your account's supply and no coins move on a chain, so 
 asset first. With --to, the same request also withdraws the collateral that you receive. If that
 withdrawal is not possible, the whole request is rejected.
 
-From protocol version 5 on, a final deposit that the supply cap or the cover limit has suspended
-can pay too.
+A final deposit that the supply cap or the cover limit has suspended can pay too.
 
 An escrow loan can also be liquidated once it is due. It needs max and --to with a Bitcoin address.
 You pay at once, and receive the bitcoin after the guardians have signed. If they have not signed

@@ -30,8 +30,8 @@ work without a terminal, and finish within --timeout. The bot tests it at the st
 that is no request. $COFFER_SIGNER applies only with --sign-command, or if there is no wallet file.
 
 The bot repays debt from your account's supply, so fund it first: send the borrowed assets, such as
-USDT, to the addresses that --fund shows. From protocol version 5 on, liquidations also spend final
-deposits that the supply cap or the cover limit has suspended.
+USDT, to the addresses that --fund shows. Liquidations also spend final deposits that the supply cap
+or the cover limit has suspended.
 
 Profit is valued at oracle prices, which can be 15 minutes old. With --venues, it is valued at the
 median of the venues' current prices. If no venue has a price for an asset, the bot warns you, uses
@@ -52,8 +52,8 @@ an address for that asset. What cannot leave at once is withdrawn later, in part
 maximum fee is at most 1% of the amount. The bot never withdraws your other supply. A restart
 forgets what was still to be withdrawn, so the bot reports that amount when it stops.
 
-From protocol version 4 on, the bot takes an insolvent borrower's last collateral (below $1,000)
-regardless of --least if it loses at most a cent, because the loss is not booked until then.
+The bot takes an insolvent borrower's last collateral (below $1,000) regardless of --least if it
+loses at most a cent, because the loss is not booked until then.
 
 With --escrow, the bot also liquidates escrow loans that are unhealthy or due, after its other work.
 It repays the whole debt at once, and the bitcoin goes to --escrow-to after the guardians have
@@ -443,12 +443,9 @@ func (b *bot) words(e botEvent) string {
 		_ = p.Flush() // A builder does not fail.
 		return "to fund account " + e.Account + ", send the borrowed assets to:\n" + list.String() +
 			"To fill float offers, also send the native coin of the token's chain (ETH or SOL).\n" +
-			"A deposit that exceeds the room is suspended, but can pay for liquidations from protocol version 5 on."
+			"A deposit that exceeds the room is suspended, but can pay for liquidations."
 	case "liquidated":
 		l := e.Liquidated
-		if l.WrittenOff != "" {
-			return fmt.Sprintf("triggered the write-off of bad debt of account %s: %s", l.Borrower, cli.USDUp(l.WrittenOff))
-		}
 		s := fmt.Sprintf("liquidated %s: repaid %s, received %s, profit %s", l.Borrower, cost(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), cli.USD(l.Profit))
 		if l.Outflow != 0 {
 			s += fmt.Sprintf(". Payout %d withdraws the collateral for a fee of at most %s", l.Outflow, cost(l.Collateral, l.MaxFee))

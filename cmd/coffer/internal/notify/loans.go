@@ -22,8 +22,6 @@ const (
 	pollsPerLookup = 4
 	// readsPerPoll limits the ranking of loans to 10 requests a second.
 	readsPerPoll = 150
-	// lookupTimeout allows for an older node, on which 40 nonces are probed in a second.
-	lookupTimeout = time.Minute
 )
 
 // HasNoLoans reports whether some node answered, and no node lists a loan of the wallets.
@@ -50,7 +48,7 @@ func (c Config) HasNoLoans(ctx context.Context, wallets ...string) bool {
 
 func loansOf(ctx context.Context, node *client.Client, wallets []string) (ids []string, err error) {
 	for _, wallet := range wallets {
-		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		own, err := node.LoansOf(ctx, wallet)
 		var escrows []string
 		if err == nil {
@@ -99,7 +97,7 @@ func (n *notifier) followLoans(ctx context.Context, name string, node *client.Cl
 
 // chooseLoans returns the sorted IDs of the loans to watch on a node, and whether an open loan was
 // left out. Finished loans are watched too while there is room, because they can borrow again.
-// A previous loan stays while it is open, because pruning can hide it from the search on an older node.
+// A previous loan stays while it is open, because a node's search ends at a long gap that pruning can open.
 func (n *notifier) chooseLoans(ctx context.Context, node *client.Client, previous []string) (ids []string, overflow bool, err error) {
 	if ids, err = loansOf(ctx, node, n.Wallets); err != nil {
 		return nil, false, err

@@ -211,17 +211,16 @@ func (b *borrower) serveExcept(problem func(path string) (code string)) *client.
 	}).URL, nil))
 }
 
-// serveOlder starts a node that cannot list a wallet's loans. Once pruned is set, it has forgotten the given loans.
-func (b *borrower) serveOlder(loans []string, pruned *atomic.Bool) *client.Client {
-	return b.serveExcept(func(path string) string {
-		switch {
-		case strings.HasPrefix(path, "/v1/wallets/"):
-			return "UNKNOWN_PATH"
-		case pruned.Load() && slices.Contains(loans, strings.TrimPrefix(path, "/v1/accounts/")):
-			return "UNKNOWN_ACCOUNT"
+// serveHiding starts a node that lists no loans once hidden is set, as after pruning has opened a long gap in the nonces.
+func (b *borrower) serveHiding(hidden *atomic.Bool) *client.Client {
+	h := api.New(b.Cluster, api.Config{History: b.History()})
+	return must(client.New(httpServer(b.t, func(w http.ResponseWriter, r *http.Request) {
+		if hidden.Load() && strings.HasPrefix(r.URL.Path, "/v1/wallets/") {
+			_, _ = io.WriteString(w, "{}")
+			return
 		}
-		return ""
-	})
+		h.ServeHTTP(w, r)
+	}).URL, nil))
 }
 
 // notifier returns a notifier for the wallet that has a single node, "a", and is not running.
@@ -253,19 +252,14 @@ func TestANodeThatCannotListLoansDoesNotCountAsWorking(t *testing.T) {
 	}
 }
 
-// An older node is probed only up to the first long gap, which pruning can open at any time.
 func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
 	b := newBorrower(t)
-	var earlier []string
-	for range 10 {
-		earlier = append(earlier, b.open(1_000))
-	}
 	id := b.fund(b.open(35_000))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var pruned atomic.Bool
 	n := b.notifier()
-	n.followLoans(ctx, "a", b.serveOlder(earlier, &pruned), func() {
+	n.followLoans(ctx, "a", b.serveHiding(&pruned), func() {
 		if pruned.Swap(true) {
 			cancel()
 		}
@@ -277,13 +271,9 @@ func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
 
 func TestAWaitingLoanIsNotDropped(t *testing.T) {
 	b := newBorrower(t)
-	var earlier []string
-	for range 10 {
-		earlier = append(earlier, b.open(1_000))
-	}
 	id := b.open(35_000)
 	var pruned atomic.Bool
-	node := b.serveOlder(earlier, &pruned)
+	node := b.serveHiding(&pruned)
 	n := b.notifier()
 	var watched []string
 	lookUp := func() {

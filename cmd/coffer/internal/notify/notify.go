@@ -2,8 +2,8 @@
 // sends the borrower warnings by ntfy, Telegram or email.
 //
 // Liquidations and other events come from each node's event stream. Health comes from polling
-// each node, which also shows whether the node is stalled or its prices are stale, and works
-// with nodes of earlier releases. A health frame only triggers the next poll early.
+// each node, which also shows whether the node is stalled or its prices are stale. A health
+// frame only triggers the next poll early.
 //
 // Serve hosts the same notifier for everybody. Its files are named hosted*.go.
 package notify

@@ -15,7 +15,7 @@ func TestAThresholdCutIsReportedOnce(t *testing.T) {
 	cut := func(target uint64, last time.Time, factor string) *client.HealthAfterCuts {
 		return &client.HealthAfterCuts{Cuts: []client.ThresholdCut{{Pool: "btc", Target: target, NextStep: s.now.Add(day), LastStep: last}}, HealthFactor: &factor}
 	}
-	// The last node never reports a cut, like one of an earlier release.
+	// The last node never reports a cut.
 	poll := func(what string, cuts *client.HealthAfterCuts, want int) (messages []Message) {
 		t.Helper()
 		for i, reported := range []*client.HealthAfterCuts{cuts, cuts, nil} {

@@ -112,8 +112,8 @@ descriptor into that wallet.
 Bitcoin that you send to the address counts as your member's bond for 60 days once the transfer is
 final. After 90 days you can reclaim it with KEY.
 
-From protocol version 5 on, a new node can run this command once it is admitted and has read the
-log. Lock its bond before it becomes a member, because a member without one lowers the theft cover.
+A new node can run this command once it is admitted and has read the log. Lock its bond before it
+becomes a member, because a member without one lowers the theft cover.
 
 Guardians can spend the bond at any time. If funds are stolen from custody, they take the bonds of
 all members, because no member can prove that it did not sign.`,

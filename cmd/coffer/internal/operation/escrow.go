@@ -22,12 +22,9 @@ func describeEscrows(out io.Writer, g ledger.Genesis) {
 	fee := escrow.Terms{Guardians: p.EscrowGuardians, Quorum: p.EscrowQuorum, FeeRate: bitcoin.MaxRate}.CollectionFee(1)
 	fmt.Fprintf(out, "escrow   loans of at most $%s each and $%s in total\n", whole(p.EscrowMaxLoan), whole(p.EscrowDebtCap))
 	fmt.Fprintf(out, "         LTV limit %s, liquidation threshold %s, liquidation bonus %s\n", cli.Bps(p.EscrowLTV), cli.Bps(p.EscrowLT), cli.Bps(p.EscrowBonus-10_000))
-	switch {
-	case g.Version < ledger.FixedRates.Since():
-		fmt.Fprintln(out, "         interest is the pool's variable rate")
-	case p.EscrowFixedRateBps == 0:
+	if p.EscrowFixedRateBps == 0 {
 		fmt.Fprintln(out, "         interest is fixed at the pool's rate at its optimal utilization, up to the limit below")
-	default:
+	} else {
 		fmt.Fprintf(out, "         interest is fixed at %s a year\n", cli.Bps(p.EscrowFixedRateBps))
 	}
 	fmt.Fprintf(out, "         a liquidation collects interest of at most %s a year, and costs the borrower a fee of %s sat\n", cli.Bps(p.EscrowRateBps), whole(fee))

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/internal/units"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -192,10 +191,19 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	for _, a := range g.Assets {
 		fmt.Fprintf(out, "asset    %s: %s\n", a.ID, describeAsset(a))
 	}
+	var upgraded []ledger.PoolParam
+	if s, err := ledger.NewState(g); err == nil {
+		upgraded = s.PoolsAfterUpgrade()
+	}
 	for _, p := range g.Pools { // in percent, so that a mistaken 75 for 75% is visible
 		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, cli.Bps(p.LTV), cli.Bps(p.LT))
 		fmt.Fprintf(out, "interest %s: %s a year at no utilization, %s at %s, %s at full utilization; reserve factor %s\n",
 			p.Asset, cli.Bps(p.Base), cli.Bps(p.Base+p.S1), cli.Bps(p.Opt), cli.Bps(p.Base+p.S1+p.S2), cli.Bps(p.RF))
+		for _, u := range upgraded {
+			if u.Asset == p.Asset {
+				fmt.Fprintf(out, "         the upgrade to the newest protocol version lowers the rate at full utilization to %s\n", cli.Bps(u.Base+u.S1+u.S2))
+			}
+		}
 		describeCaps(out, g, p)
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {
@@ -255,8 +263,6 @@ func genesisCoverText(g ledger.Genesis) string {
 		return "not insured, because there are no guardians"
 	case p.TheftCoverBps < ledger.FullCoverBps:
 		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", cli.Bps(p.TheftCoverBps))
-	case g.Version < ledger.CoverLimit.Since():
-		return view.WeakCoverLimit
 	}
 	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", cli.Bps(p.TheftCoverBps))
 }
@@ -299,7 +305,7 @@ func describeCaps(out io.Writer, g ledger.Genesis, p ledger.PoolParam) {
 		}
 		fmt.Fprintf(out, "         paying out half of custody takes at least %s%s\n", span(seconds), when)
 	}
-	if _, capped := mostInADay(p, p.SupplyCap); capped && g.Version >= ledger.NetOutflowCaps.Since() {
+	if _, capped := mostInADay(p, p.SupplyCap); capped {
 		fmt.Fprintln(out, "         up to three days of deposits and repayments can leave in addition")
 	}
 }

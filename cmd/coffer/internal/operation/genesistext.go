@@ -28,8 +28,7 @@ import (
 // encoding itself, such as the order of lists.
 func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true, inLedgerUnits) }
 
-// unsetFloor matches a floor of zero, whose key releases before 0.4.0 reject. The encoder cannot omit it, because its
-// option omitempty drops every amount.
+// unsetFloor matches a floor of zero. The encoder cannot omit it, because its option omitempty drops every amount.
 var unsetFloor = regexp.MustCompile(`(?m)^ *Cap(Hour|Day)Floor = '0'\n`)
 
 // writeGenesis writes the text from which ReadGenesis recreates g. It has bare numbers, which every release can read.

@@ -35,9 +35,10 @@ The commands connect to each other, choose a complete history among the journals
 one plan. When all operators have confirmed it, start the nodes. The cluster refreshes its key
 shares and resumes payouts without a vote.
 
-This needs protocol version 5, and enough witnesses: members whose own disk or journal shows that
-they signed nothing beyond that history. With four members, three are needed. Otherwise the command
-changes nothing, names the missing witnesses, and you use "coffer node disaster-recovery".
+This needs enough witnesses: members whose own disk or journal shows that they signed nothing beyond
+that history. With four members, three are needed. If witnesses are missing, or the history's
+protocol version is too old, the command changes nothing and says why. Then use
+"coffer node disaster-recovery".
 
 If the command is interrupted, run it again. Read docs/operate/recovery.md before you begin.
 

@@ -71,11 +71,10 @@ Existing accounts get theirs within minutes to hours. A chain cannot be removed 
 
 NETWORK is base, arbitrum or optimism, or one of these followed by -sepolia. Write any other EVM
 network as NAME:ID:KIND, where KIND is evm, op (OP Stack) or nitro (Arbitrum). A network gets the
-fee limits and the float that "coffer node genesis --networks NETWORK" shows. It needs --start and
-protocol version 4.
+fee limits and the float that "coffer node genesis --networks NETWORK" shows. It needs --start.
 
-NETWORK can also be litecoin, which needs protocol version 5. If the cluster uses Bitcoin's regtest,
-it means Litecoin's regtest. For the public test network, write litecoin-testnet.
+NETWORK can also be litecoin. If the cluster uses Bitcoin's regtest, it means Litecoin's regtest.
+For the public test network, write litecoin-testnet.
 
 Before voting, each operator must add an endpoint for the chain to node.toml and run
 "coffer node reload". A node without one rejects its operator's vote. Propose the chain's assets
@@ -190,9 +189,7 @@ their test networks: name the asset, such as ltc, eth.base or usdc.arbitrum. It 
 "coffer node genesis --networks NETWORK" shows. List a network's ether first, because it pays the
 fees of its tokens.
 
-A node rejects its operator's vote unless enough of its price venues list the asset. An asset that
-takes another symbol's price, and a pool with floors for its outflow caps, require protocol
-version 4.` + listingForm,
+A node rejects its operator's vote unless enough of its price venues list the asset.` + listingForm,
 		Example: "  coffer vote asset usdc.base --text 'USDC on Base' --dir ./n1\n  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n" +
 			"  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
 		Args: cli.Args(cobra.RangeArgs(1, 2)),
@@ -288,10 +285,6 @@ func listedOrProposed(ctx context.Context, c *client.Control, name string) (caip
 	return caip2, nil
 }
 
-// unsetKeys have the values with which a key of a later release is left out. Nodes of earlier releases reject
-// keys that they do not know.
-var unsetKeys = map[string]any{"CapHourFloor": "0", "CapDayFloor": "0", "Kind": "", "OutageSeconds": 0.0, "NoReturns": false, "PricedAs": ""}
-
 // keysOf returns a parameter's keys and values in their JSON form.
 func keysOf[T ledger.ChainParam | ledger.AssetParam | ledger.PoolParam](from T) (keys map[string]any) {
 	b, err := json.Marshal(from)
@@ -300,11 +293,6 @@ func keysOf[T ledger.ChainParam | ledger.AssetParam | ledger.PoolParam](from T) 
 	}
 	if err != nil {
 		panic(fmt.Sprintf("%T: %v", from, err))
-	}
-	for key, unset := range unsetKeys {
-		if keys[key] == unset {
-			delete(keys, key)
-		}
 	}
 	return keys
 }

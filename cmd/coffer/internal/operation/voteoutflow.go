@@ -33,13 +33,12 @@ The anchor is the coin or nonce that every attempt of the batch consumes. The le
 an outcome that does not fit the reason for the hold.
 
 If the anchor is a deposit that a reorganization removed, refund and requeue need a final
-transaction that conflicts with the deposit. From protocol version 4 on, the members attest that
-transaction, and the ledger accepts no other --txid. In all other cases the ledger does not check
---txid. Vote refund or requeue only if no transaction has made the payouts, and none still can.
-Otherwise they are paid twice.
+transaction that conflicts with the deposit. The members attest that transaction, and the ledger
+accepts no other --txid. In all other cases the ledger does not check --txid. Vote refund or requeue
+only if no transaction has made the payouts, and none still can. Otherwise they are paid twice.
 
 After a disaster recovery, a payout that the lost history made can still be QUEUED. To record it,
-give 0 as the batch, with the outcome paid, --outflow and --txid. This needs protocol version 4.`,
+give 0 as the batch, with the outcome paid, --outflow and --txid.`,
 		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1\n" +
 			"  coffer vote leave-hold 0 paid --outflow 412 --txid 9f2c… --text 'paid before' --dir ./n1",
 		Args: cli.Args(cobra.ExactArgs(2)),
@@ -107,7 +106,7 @@ To refill a gas float, send ETH or SOL to the vault's address, then name that ad
 amount in wei or lamports. Wait until "coffer status" shows the coins as unattributed, which means
 that the members have seen them in a final block. An earlier vote is rejected with NOT_ARRIVED.
 
-From protocol version 4 on, fees refill the gas floats as long as someone fills the float offers.
+Fees refill the gas floats as long as someone fills the float offers.
 Before you send coins, check "coffer treasury" for unfilled offers, which "coffer liquidator" fills.`,
 		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float for May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas for May' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(3)),
@@ -153,7 +152,7 @@ the vault's gas. This proposal lets the recovery end without those nonces.
 
 Vote for it only if somebody else has the key. A lost payout stays valid, and can spend any coins
 that the vault holds or receives later. Transactions of the vault that Coffer did not plan do not
-halt payouts after this vote. The proposal needs protocol version 4.
+halt payouts after this vote.
 
 You can also name a vault on a further EVM network that was never used or is not going to resume.
 That vote applies only to the recovery in progress.`,
@@ -177,8 +176,7 @@ The members must approve the proposal twice, at least a day apart, and it takes 
 the second vote. The account's payouts wait from the moment that more than f members support it.
 
 An account can be debited once for each transaction, until 30 days after the end of the recovery.
-The proposal needs protocol version 4. If the ledger still has the payout as QUEUED, use
-"coffer vote leave-hold 0 paid" instead.`,
+If the ledger still has the payout as QUEUED, use "coffer vote leave-hold 0 paid" instead.`,
 		Example: "  coffer vote debit 5c1e… btc 10000000 --txid 9f2c… --text 'a lost withdrawal' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
@@ -205,9 +203,7 @@ ledger cannot see the order's transaction, so check on your own Bitcoin node tha
 All payouts must stay halted until the proposal takes effect. Pause the pools as well, so that
 nobody can move their supply to another account. The members must approve the proposal twice, at
 least a day apart, and it takes effect a day after the second vote. To vote for exactly the order
-that you have checked, run this command with your own copy and the same --text.
-
-The proposal requires protocol version 4.`,
+that you have checked, run this command with your own copy and the same --text.`,
 		Example: "  coffer vote settle order.json --text 'paid by the guardians' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {

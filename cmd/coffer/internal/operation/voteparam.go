@@ -30,18 +30,17 @@ max_rate='500 gwei'. A bare number is in basis points, base units or seconds, so
 and cap_day=5 means five satoshis. "coffer votes --settings" shows both forms. The values none, 0
 and 0% remove a cap.
 
-A chain has these parameters, which require protocol version 4. Bitcoin and Litecoin have only the
-first two.
+A chain has these parameters. Bitcoin and Litecoin have only the first two.
 
   min_rate, max_rate  the lowest and highest fee rate: base units per 1,000 virtual bytes on Bitcoin
                       and Litecoin, wei per gas on EVM networks, and micro-lamports per compute unit
                       on Solana
   min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
   float               the size to which fees refill each gas float, in wei or lamports
-  gas_window          the most gas that a vault on an EVM network has unmined (protocol version 5)
+  gas_window          the most gas that a vault on an EVM network has unmined
 
-Escrow loans have these parameters of the cluster, which require protocol version 4. Set all of them
-in one proposal to enable escrow loans. An open escrow keeps its guardians and ratios.
+Escrow loans have these parameters of the cluster. Set all of them in one proposal to enable escrow
+loans. An open escrow keeps its guardians and ratios.
 
   escrow_guardians    the guardians' public keys, separated by commas, or none
   escrow_quorum       how many of them sign a liquidation, which must be more than half
@@ -52,12 +51,12 @@ in one proposal to enable escrow loans. An open escrow keeps its guardians and r
   escrow_bonus        the liquidation bonus, such as 8%
   escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
 
-From protocol version 5 on, the optional escrow_fixed_rate_bps is the yearly interest of new escrow
-loans, such as 9%. Its default of 0 stands for the pool's rate at its optimal utilization. Neither
-can exceed escrow_rate_bps, and an open loan keeps its rate.
+The optional escrow_fixed_rate_bps is the yearly interest of new escrow loans, such as 9%. Its
+default of 0 stands for the pool's rate at its optimal utilization. Neither can exceed
+escrow_rate_bps, and an open loan keeps its rate.
 
-Custodians have these parameters of the cluster, which require protocol version 6. A coin keeps the
-fee and the time to return it that applied to its request.
+Custodians have these parameters of the cluster. A coin keeps the fee and the time to return it
+that applied to its request.
 
   custodian_share_bps       the highest utilization of the Bitcoin pool after a placement, at most
                             30%; with the default of 0, there are no custodians
@@ -77,7 +76,7 @@ all.
   guardians, guardian_quorum                       7 days
   escrow_guardians, escrow_quorum                  7 days
   a higher custodian_share_bps                     7 days
-  a lower theft_cover_bps                          7 days (2 days before protocol version 4)
+  a lower theft_cover_bps                          7 days
   anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=74% lt=79% --pool btc --dry-run --dir ./n1\n  coffer vote param cap_day='5 BTC' --pool btc --text 'limit the damage of a theft' --dir ./n1\n  coffer vote param max_rate='1000 gwei' --chain eth --text 'gas is expensive' --dir ./n1",
 		Args:    cli.Args(cobra.MinimumNArgs(1)),
@@ -151,8 +150,8 @@ func paramProposal(warnings io.Writer, l ledger.Listing, pool, chain string, a [
 	return p, nil
 }
 
-// proposedValue returns what a proposal carries for a typed value. It converts ratios and dollars, because nodes of
-// earlier releases do not. The node converts the other units.
+// proposedValue returns what a proposal carries for a typed value. It converts ratios and dollars, so that
+// their mistakes are found before the node is called. The node converts the other units.
 func proposedValue(warnings io.Writer, u units.Unit, name, value string) (string, error) {
 	text := typed.Clean(value)
 	switch {

@@ -183,7 +183,7 @@ address changes. Deposits to the old addresses are still credited, once they hav
 
 The proposal takes effect as soon as a quorum agrees, and it cannot be rolled back. All members
 take part, so first replace any member that is offline or under suspicion. "coffer status" shows
-the progress. It requires protocol version 4.`,
+the progress.`,
 		Example: "  coffer vote rekey --text 'three backups were stolen' --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
 	}, "rekey", false, func(*client.Seats, []string) error { return nil })

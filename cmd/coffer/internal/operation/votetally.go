@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +27,7 @@ func showTally(s *session.Session, said *client.Said) error {
 	return s.Show(said, func(p *cli.Printer) {
 		p.Row("proposal", said.Hash)
 		p.Row("recorded", fmt.Sprintf("at log entry %d", said.LogIndex))
-		o := cmp.Or(said.Outcome, new(client.VoteOutcome)) // Nodes before release 0.5.0 report none.
+		o := cmp.Or(said.Outcome, new(client.VoteOutcome))
 		if o.Merged {
 			p.Row("merged", "your vote counts for an earlier proposal with the same effect, which keeps its own reason")
 		}
@@ -46,10 +45,6 @@ func showTally(s *session.Session, said *client.Said) error {
 			resultRows(p, *d, o.Quorum)
 		}
 		for _, hash := range o.Overlaps {
-			if slices.Contains(o.UndoneBy, hash) {
-				p.Row("warning", fmt.Sprintf(`the earlier proposal %.8s will undo this change when its delay ends: a quorum must cancel it with "coffer vote no %.8[1]s", or repeat this vote afterward`, hash))
-				continue
-			}
 			p.Row("warning", fmt.Sprintf(`the pending proposal %.8s has the same effect or sets the same parameter: unless you want both, end one with "coffer vote no"`, hash))
 		}
 	})
@@ -91,37 +86,23 @@ func tallyRows(p *cli.Printer, indent string, b client.Ballot) {
 		}
 		return text
 	}
-	t := tallyOf(b)
+	t := cmp.Or(b.Tally, new(client.Tally))
 	p.Row(indent+"yes", voters(b.Yes, t.Yes, b.Needs))
-	switch {
-	case len(b.No) == 0:
-	case t.ToCancel == 0:
-		p.Row(indent+"no", strings.Join(b.No, ", "))
-	default:
+	if len(b.No) > 0 {
 		p.Row(indent+"no", voters(b.No, t.No, t.ToCancel))
 	}
 }
 
-// tallyOf returns a ballot's tally, which nodes before release 0.5.0 do not report.
-func tallyOf(b client.Ballot) client.Tally {
-	if b.Tally == nil {
-		return client.Tally{Yes: len(b.Yes), No: len(b.No)}
-	}
-	return *b.Tally
-}
-
 // nextStep says what a pending proposal waits for.
 func nextStep(b client.Ballot) string {
-	t := tallyOf(b)
+	t := cmp.Or(b.Tally, new(client.Tally))
 	if b.Effective != nil {
 		text := "it has passed, and takes effect at "
 		if b.State == "stepping" {
 			text = "it has passed, and takes its next step at "
 		}
-		if text += b.Effective.Format(time.RFC3339); t.ToCancel > 0 {
-			text += fmt.Sprintf(`; cancelling it needs %s ("coffer vote no %.8s")`, cli.Counting(t.ToCancel-t.No, "more vote"), b.Hash)
-		}
-		return text
+		text += b.Effective.Format(time.RFC3339)
+		return text + fmt.Sprintf(`; cancelling it needs %s ("coffer vote no %.8s")`, cli.Counting(t.ToCancel-t.No, "more vote"), b.Hash)
 	}
 	text := fmt.Sprintf(`it needs %s ("coffer vote yes %.8s")`, cli.Counting(b.Needs-t.Yes, "more vote"), b.Hash)
 	switch {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -26,16 +25,14 @@ must remain. "coffer treasury" shows how much each treasury can pay.
 
 The proposal takes effect two days after it passes, and depositors can veto it during the first
 day. It fails if the pool then has a deficit, its payouts are halted, or its loans exceed their
-collateral by more than the reserve.
-
-The proposal requires protocol version 4.`,
+collateral by more than the reserve.`,
 		Example: "  coffer vote treasury usdt.eth 5f0c9a1e…=100 a1ebd91b…=250.50 --text 'hosting for May' --dir ./n1",
 		Args:    cli.Args(cobra.MinimumNArgs(2)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		if text == "" {
 			return errNoReason
 		}
-		all, err := view.ReadTreasuries(ctx, c.Client)
+		all, err := c.Treasuries(ctx)
 		if err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -118,36 +117,20 @@ func historyCSV(s *session.Session, h *client.History) error {
 
 // statementCSV writes the same file as the API's statement.
 func statementCSV(s *session.Session, h *client.History) error {
-	moved := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.Final })
-	signed := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.SuppliedChange+x.OwedChange+x.SuspenseChange != "" })
-	if moved && !signed {
-		return errors.New("this node's release does not report balance changes: use a node with a newer release, or use --csv")
-	}
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {
 		lines = append(lines, x.Statement()...)
 	}
-	if !warnOfGaps(s, lines) {
-		warnOfShortHistory(s, h)
-	}
+	warnOfGaps(s, lines)
 	return csv.NewWriter(s.Cmd.OutOrStdout()).WriteAll(lines)
 }
 
-// warnOfGaps repeats the periods that the lines of a statement name as missing, and reports whether there are any.
-func warnOfGaps(s *session.Session, lines [][]string) (found bool) {
+// warnOfGaps repeats the periods that the lines of a statement name as missing.
+func warnOfGaps(s *session.Session, lines [][]string) {
 	for _, line := range lines {
 		if len(line) > 1 && line[1] == client.KindMissingHistory {
 			s.Warn("coffer: the statement may be incomplete, because this node has no records of %s. Another node may have them", client.MissingPeriod(line[len(line)-1]))
-			found = true
 		}
-	}
-	return found
-}
-
-// warnOfShortHistory covers nodes up to release 0.4.0, which do not name their gaps.
-func warnOfShortHistory(s *session.Session, h *client.History) {
-	if h.Since > 1 {
-		fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
 	}
 }
 
@@ -174,13 +157,7 @@ func periodCSV(ctx context.Context, s *session.Session, c *client.Client, id str
 	if err != nil {
 		return err
 	}
-	if !warnOfGaps(s, lines) && period.From.IsZero() { // The node rejects a start that its history does not cover.
-		h, err := c.History(ctx, id, "", 1)
-		if err != nil {
-			return err
-		}
-		warnOfShortHistory(s, h)
-	}
+	warnOfGaps(s, lines)
 	return csv.NewWriter(s.Cmd.OutOrStdout()).WriteAll(lines)
 }
 

@@ -93,7 +93,7 @@ func restrictionRows(p *cli.Printer, pools []client.Pool) {
 
 // capTable lists the pools that limit deposits or loans, with the room that each limit leaves.
 func capTable(p *cli.Printer, pools []client.Pool) {
-	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return view.MaxDeposit(x) == "" && x.BorrowRoom == nil })
+	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return x.MaxDeposit == "" && x.BorrowRoom == nil })
 	if len(pools) == 0 {
 		return
 	}
@@ -108,7 +108,7 @@ func capTable(p *cli.Printer, pools []client.Pool) {
 		if x.BorrowRoom != nil {
 			borrowCap, borrowRoom = amount(x.BorrowCap), amount(*x.BorrowRoom)
 		}
-		p.Row(x.ID, supplyCap, amount(view.MaxDeposit(x)), borrowCap, borrowRoom)
+		p.Row(x.ID, supplyCap, amount(x.MaxDeposit), borrowCap, borrowRoom)
 	}
 }
 
@@ -241,7 +241,7 @@ func newStatusCmd() *cobra.Command {
 					p.Row("deficit "+x.ID, cli.HumanUp(x.Deficit, x.Decimals, x.Symbol))
 				}
 			}
-			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
+			if bonds, err := c.Bonds(ctx); err == nil {
 				p.Row("theft cover", view.TheftCoverText(bonds))
 				view.GuardianRows(p, bonds)
 			}
@@ -258,9 +258,6 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 		return cli.Unrounded(units, a.Decimals, a.Symbol)
 	}
 	now := st.Now
-	if now.IsZero() { // a node of the first release
-		now = st.LedgerTime
-	}
 	p.Row("node", fmt.Sprintf("%s (%s), version %s", st.Name, st.Role, cli.OrDash(st.Version)))
 	view.RulesRows(p, &st.Rules)
 	view.ProposalRows(p, st.Proposals)

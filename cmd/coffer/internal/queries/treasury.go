@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
-	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -14,7 +13,7 @@ import (
 func newTreasuryCmd() *cobra.Command {
 	return session.QueryCommand(&cobra.Command{
 		Use: "treasury", Short: "Show the balance, income and gas costs of each pool's treasury",
-		Long: `Shows what each pool's treasury holds, and its totals since protocol version 4 took effect.
+		Long: `Shows what each pool's treasury holds, and the totals of its income and expenses.
 
   INTEREST   the treasury's share of the interest that borrowers pay
   FEES       network fees that users paid, and liquidation fees
@@ -30,7 +29,7 @@ refill the floats. "coffer liquidator" fills them.`,
 		Example: "  coffer treasury\n  coffer treasury --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
-		all, err := view.ReadTreasuries(ctx, c)
+		all, err := c.Treasuries(ctx)
 		if err != nil {
 			return err
 		}

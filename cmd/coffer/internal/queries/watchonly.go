@@ -157,16 +157,13 @@ func oneReference(cmd *cobra.Command, a []string) error {
 // addLoans adds the open loans of a wallet to the results of a search for its address. It
 // returns a function that names them on standard error.
 func (f *found) addLoans(ctx context.Context, s *session.Session, c *client.Client, query string) (hint func()) {
-	if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind != "wallet" && !session.IsLoan(x) }) {
+	if len(f.Finds) == 0 || slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind != "wallet" && !session.IsLoan(x) }) {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout/2, session.LoanHintTimeout))
 	defer cancel()
 	loans, err := session.OpenLoans(ctx, c, session.WalletKey{Address: query})
-	find := client.Find{Kind: "loan"} // The search of an older node finds no loans.
-	if len(f.Finds) > 0 {
-		find = f.Finds[0]
-	}
+	find := f.Finds[0]
 	onlyLoans := session.IsLoan(find)
 	var open []client.Find
 	for _, l := range loans {

@@ -56,7 +56,7 @@ func DepositAddress(ctx context.Context, c *client.Client, a *client.Account, as
 	if d.Fee = pool.DepositFee; pool.MinDepositUntil != nil {
 		d.Minimum, d.MinimumUntil = pool.MinDeposit, pool.MinDepositUntil
 	}
-	switch d.Room = view.MaxDeposit(pool.Pool); {
+	switch d.Room = pool.MaxDeposit; {
 	case pool.Paused || pool.Frozen:
 		d.Room, d.notes = "0", append(d.notes, "The pool is paused or frozen. A deposit would be suspended, not supplied.")
 	case d.Room != "" && (cli.IsZero(d.Room) || cli.IsLess(d.Room, pool.MinDeposit)):

@@ -259,7 +259,7 @@ func (s *Session) ShowAfterRepayment(a *client.Account, q *client.DepositQuote) 
 	s.Note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.LoanCommand(a.ID, "balance"))
 }
 
-// OnItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
+// OnItsWayInFull reports whether a quote asks for nothing more. The quote may be nil.
 func OnItsWayInFull(q *client.DepositQuote) bool { return q != nil && cli.IsZero(q.Amount) }
 
 // showPenalty prints what a liquidation would cost, if the node has said so.

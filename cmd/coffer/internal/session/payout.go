@@ -151,7 +151,7 @@ func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *cl
 	if t := d.Return; t != nil && !d.Paid {
 		return fmt.Errorf("return %d did not succeed: %s", d.ID, t.Detail)
 	}
-	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
+	if !d.Paid {
 		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, view.PayoutStates.Of(d.State))
 	}
 	return nil
@@ -316,8 +316,7 @@ func (s *Session) Most(ctx context.Context, c *client.Client, action, account st
 	return most, nil
 }
 
-// limitCode is the code with which a request for more than the maximum is rejected. Nodes of
-// earlier releases may not name it.
+// limitCode is the code with which a request for more than the maximum is rejected.
 func limitCode(h client.Health, action, pool string) string {
 	for _, p := range h.Positions {
 		switch {

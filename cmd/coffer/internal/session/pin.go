@@ -128,11 +128,6 @@ func (s *Session) followingClient(pin *client.Pin, file string, inWallet bool) (
 		}
 		return pin.Update(file)
 	}
-	s.storeProtocol = func(c *client.Client) {
-		if c.Pin().Protocol > pin.Protocol {
-			_ = update(c.Pin()) // The request has succeeded, and the next one tries this again.
-		}
-	}
 	c.OnNewKeys(func(pin *client.Pin) (err error) {
 		if err = update(pin); err == nil {
 			s.Warn("The cluster has rotated its keys, and your deposit addresses have changed. Do not use addresses that you saved earlier.")

@@ -56,9 +56,6 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 	case repeats:
 		s.Note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
 	}
-	if s.storeProtocol != nil {
-		s.storeProtocol(c)
-	}
 	return r, nil
 }
 

@@ -36,8 +36,6 @@ type Session struct {
 
 	keys map[string]string // by account: the wallet file's key that signed a loan, unless --with selects it
 
-	storeProtocol func(*client.Client) // stores the pin if its protocol version has risen
-
 	input *bufio.Scanner // reads pasted signatures; two signers share its buffer
 
 	status string    // what the command is waiting for

@@ -154,6 +154,19 @@ func simulatedGenesis(g ledger.Genesis) (ledger.Genesis, []ed25519.PrivateKey) {
 	return g, keys
 }
 
+// underNewestRules validates g, and returns what its cluster becomes by upgrading to the newest protocol version.
+func underNewestRules(g ledger.Genesis) (ledger.Genesis, error) {
+	state, err := ledger.NewState(g)
+	if err != nil {
+		return g, err
+	}
+	g.Version, g.Pools = ledger.NewestRules, slices.Clone(g.Pools)
+	for _, upgraded := range state.PoolsAfterUpgrade() {
+		g.Pools[slices.IndexFunc(g.Pools, func(p ledger.PoolParam) bool { return p.Asset == upgraded.Asset })] = upgraded
+	}
+	return g, nil
+}
+
 // withoutOpeningLimits lifts the limits that would keep the book from being opened. The run has no
 // bonds, so it needs the cover limits off. The outflow caps of the borrowed pool would spread the
 // loans over days, and restoreCaps puts them back before the market moves.

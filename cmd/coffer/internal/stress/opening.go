@@ -9,14 +9,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-const (
-	// openingLimit bounds each phase of the opening. With instant confirmations, the longest one
-	// needs a round for every few loans.
-	openingLimit = 6 * hourRounds
-
-	// offersSince is the first protocol version with offers to repay with collateral.
-	offersSince = 3
-)
+// openingLimit bounds each phase of the opening. With instant confirmations, the longest one
+// needs a round for every few loans.
+const openingLimit = 6 * hourRounds
 
 // openBook funds the pools and opens the loans through ordinary deposits and requests.
 //
@@ -84,7 +79,7 @@ func (r *run) takeLoans(ctx context.Context) {
 			if code := r.payOut(l.user, address.ActionBorrow, r.borrowed, l.startDebt); code != ledger.OK {
 				r.fail("the ledger rejected a loan of %.6g %s against %s with %s", l.startDebt, r.borrowed.Symbol, l.collateral.ID, code)
 			}
-			if l.hasOffer = l.hasOffer && r.state.Version >= offersSince; l.hasOffer {
+			if l.hasOffer {
 				r.placeOffer(l)
 			}
 			r.refresh(l)

@@ -170,7 +170,6 @@ func (r *run) notes(g ledger.Genesis) []string {
 		note(a.guessed, "There is no reference price for %s, so it starts at an assumed %.6g USD.", a.ID, a.startPrice)
 	}
 	note(g.Params.TheftCoverBps+g.Params.LossCoverBps > 0, "The run has no bonds, so it ignores the genesis's limits for theft cover and first-loss cover.")
-	note(g.Version < offersSince, "Protocol version %d has no offers to repay with collateral.", g.Version)
 	note(time.Duration(g.Params.RoundSeconds)*time.Second < roundLength, "Prices were attested every 15 seconds, although the genesis allows more rounds.")
 	pool := r.pool(r.borrowed)
 	note(pool.Frozen, "The pool %s was frozen at the end.", r.borrowed.ID)

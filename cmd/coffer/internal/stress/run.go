@@ -103,7 +103,8 @@ func (r *run) complete(ctx context.Context, cfg Config) (*Result, error) {
 
 func newRun(cfg Config) (*run, error) {
 	genesis, keys := simulatedGenesis(cfg.Genesis)
-	if err := genesis.Validate(); err != nil {
+	genesis, err := underNewestRules(genesis)
+	if err != nil {
 		return nil, fmt.Errorf("genesis: %w", err)
 	}
 	assets := listAssets(genesis)

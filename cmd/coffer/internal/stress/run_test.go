@@ -185,9 +185,6 @@ func TestOtherGeneses(t *testing.T) {
 		"unknown token":     func(c *Config) { c.Genesis.Assets[2].Stable, c.Prices[0].Asset = false, "usdb" },
 		"small caps":        func(c *Config) { c.Debt, c.Genesis.Pools[0].SupplyCap = 0, fixed.New(5e18) },
 	}
-	for version := ledger.FirstRules; version < ledger.NewestRules; version++ {
-		changes["version "+grouped(float64(version))] = func(c *Config) { c.Genesis.Version = version }
-	}
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -198,6 +195,24 @@ func TestOtherGeneses(t *testing.T) {
 				t.Errorf("%d loans were liquidated, and bad debt is %d bps", r.LiquidatedLoans, r.BadDebtBps)
 			}
 		})
+	}
+}
+
+func TestAnOldGenesisRunsUnderTheNewestRules(t *testing.T) {
+	cfg := smallConfig()
+	cfg.Prices, cfg.Duration = []PriceHistory{history(t, "eth", "eth.csv", halving)}, 15*time.Minute
+	cfg.Genesis.Version = ledger.FirstRules
+	p := &cfg.Genesis.Pools[1]
+	p.Base, p.Opt, p.S1, p.S2 = 200, 9200, 700, 30_000
+	r, err := newRun(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if pool, _ := r.state.Pools.Get(p.Asset); pool.Param.S2 != 2700 {
+		t.Errorf("%s has the slope %d", p.Asset, pool.Param.S2)
+	}
+	if result, err := r.complete(t.Context(), cfg); err != nil || result.ProtocolVersion != ledger.NewestRules {
+		t.Errorf("%+v: %v", result, err)
 	}
 }
 

@@ -5,15 +5,11 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // GuardianRows prints whether the guardians are watching, and when each was last seen.
 func GuardianRows(p *cli.Printer, b *client.Bonds) {
-	if b.BondWatch == nil && len(b.Guardians) > 0 {
-		p.Row("guardians", fmt.Sprintf("whether they are watching is unknown before protocol version %d", ledger.GuardianHeartbeats.Since()))
-	}
 	watchRows(p, "guardians", "snapshot", b.BondWatch)
 	watchRows(p, "escrow guardians", "heartbeat", b.EscrowWatch)
 }

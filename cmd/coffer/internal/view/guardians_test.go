@@ -15,7 +15,6 @@ func TestGuardianRows(t *testing.T) {
 	unseen := &client.GuardianWatch{Quorum: 1, Guardians: []client.GuardianSeen{{Key: "b"}}}
 	for want, b := range map[string]client.Bonds{
 		"": {},
-		"guardians whether they are watching is unknown before protocol version 5":                                            {Guardians: keys},
 		"guardians watching a… last seen 1970-01-01T00:00:00Z, snapshot of 1970-01-01T00:00:00Z":                              {Guardians: keys, BondWatch: seen},
 		"escrow guardians NOT WATCHING: too few have a heartbeat that is less than a day old (the quorum is 1) b… never seen": {EscrowWatch: unseen},
 	} {

@@ -223,7 +223,8 @@ var eventLabels = Labels{
 	"float": "float funded", "top-up": "float top-up", "short": "custody shortfall", "insolvent": "custody insolvent",
 	"unattributed": "unattributed balance", "drilled": "recovery drill recorded", "quenched": "disaster recovery started",
 	"quench-over": "disaster recovery ended", "rules": "protocol version", "wiped": "key shares wiped",
-	"epoch": "epoch activated", "epoch-dropped": "epoch abandoned", "keygen-disagreement": "key generation results differ",
+	"max-rate-lowered": "maximum borrow rate lowered",
+	"epoch":            "epoch activated", "epoch-dropped": "epoch abandoned", "keygen-disagreement": "key generation results differ",
 	"change-void": "committee change voided", "chain-addressed": "chain addresses derived", "quarantine-over": "quarantine ended",
 	"proposal-first": "proposal passed its first vote", "proposal-step": "proposal applied in part", "proposal-refused": "proposal rejected",
 }

@@ -29,12 +29,8 @@ func LoanRows(p *cli.Printer, a *client.Account, summary *client.Summary) {
 		p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
 	}
 	for _, x := range a.Health.Positions {
-		switch {
-		case x.Pool != a.Loan.CollateralPool:
-		case a.Loan.Deposit != nil:
+		if x.Pool == a.Loan.CollateralPool && a.Loan.Deposit != nil {
 			QuoteRows(p, "collateral to send", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
-		case a.Loan.Missing != "": // from a node of an earlier release
-			p.Row("collateral to send", cli.Exact(a.Loan.Missing, x.Decimals, x.Symbol))
 		}
 	}
 	if limit := ReturnFeeLimit(a); limit != "" && a.Loan.Missing != "" {

@@ -160,14 +160,6 @@ func QuoteRows(p *cli.Printer, label, result string, q *client.DepositQuote, dec
 	}
 }
 
-// MaxDeposit is the largest deposit that a pool has room for, or "" if there is no limit.
-func MaxDeposit(pool client.Pool) string {
-	if pool.MaxDeposit == "" && pool.SupplyRoom != nil { // Nodes of earlier releases report only the cap.
-		return *pool.SupplyRoom
-	}
-	return pool.MaxDeposit
-}
-
 // DeficitOf describes a pool's deficit in a phrase.
 func DeficitOf(pool client.Pool) string {
 	return "a deficit of " + cli.HumanUp(pool.Deficit, pool.Decimals, pool.Symbol)

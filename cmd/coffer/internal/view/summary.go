@@ -14,7 +14,7 @@ import (
 // shownSales is the number of sales that a position lists.
 const shownSales = 10
 
-// LoanEnding says how a debt ended. Nodes of earlier releases do not report it.
+// LoanEnding says how a debt ended.
 func LoanEnding(ending string) string {
 	if label, ok := endings[ending]; ok {
 		return label

@@ -42,7 +42,6 @@ func TestTheftCoverText(t *testing.T) {
 		"not insured, because external bonds cover only 99.99% of deposits":                         {TheftCoverBps: 9_999},
 		"not insured, because the cluster does not limit supply to what the bonds cover (now 130%)": {TheftCoverBps: 13_000},
 		"not insured, because too few guardians are watching (external bonds cover 130%)":           {TheftCoverBps: 13_000, CoverLimitBps: 12_500, BondWatch: &client.GuardianWatch{}},
-		"not insured, because the cover limit is effective only from protocol version 4 on":         {TheftCoverBps: 13_000, CoverLimitBps: 12_500},
 	} {
 		if got := TheftCoverText(&b); got != want {
 			t.Errorf("got %q, want %q", got, want)
