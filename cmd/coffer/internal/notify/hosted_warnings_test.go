@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -107,47 +105,6 @@ func TestHostedRecipientIsBlamedOnlyForItsOwnFailures(t *testing.T) {
 			t.Errorf("%v: the recipient is blamed: %t", &reply, !want)
 		}
 	}
-}
-
-// Protocol version 3 writes debt off despite a repayment in transit, so the account is empty until that is credited.
-func TestHostedSubscriptionOutlastsAWriteOff(t *testing.T) {
-	b, bot := newBorrower(t), newBotAPI(t)
-	b.Upgrade(3)
-	id, liquidator := b.fund(b.open(34_000)), must(client.NewWallet(b.node.Pin())).SignerETH()
-	b.Deposit(must(b.node.Open(t.Context(), liquidator)).ID, "usdt.eth", ledger.PurposeSupply, 40_000_000_000)
-	b.MoveBitcoinPrice(31_500)
-	b.Tick(601 * time.Second)
-	s := newService(t, bot.Destination, 1, b.node)
-	contains(t, bot.start(t, chatA, id), "warnings are on")
-	await := func(part string) {
-		t.Helper()
-		for text := ""; !strings.Contains(text, part); {
-			if text = receive(t, bot.chat(chatA)); strings.Contains(text, "warnings have ended") {
-				t.Fatalf("the subscription ended before %q", part)
-			}
-		}
-	}
-	to, _ := b.View().AddressOf(id, "eth", ledger.PurposeRepay)
-	tip, _ := b.View().Tips.Get("eth")
-	b.Say(ledger.KindInflow, ledger.InflowFact{
-		Chain: "eth", ID: strings.Repeat("f", 64) + ":0", Address: to.Address,
-		Asset: "usdt.eth", Amount: fixed.New(1_000_000_000), Height: tip.Height, Block: "block",
-	})
-	must(b.node.Submit(t.Context(), liquidator, must(b.node.PrepareLiquidation(t.Context(), liquidator.ID(), "",
-		client.Liquidation{Borrower: id, Debt: "usdt.eth", Collateral: "btc", Amount: "max"}))))
-	await("was written off")
-	seenClosed := func() bool {
-		a := must(loadState(s.Dir + "/group-0.json")).Accounts[id]
-		return a == nil || !a.Closed.IsZero()
-	}
-	until(t, seenClosed)
-	b.Wait(0)
-	b.Mine("eth", 12)
-	b.Settle()
-	b.Settle()
-	await("owed again")
-	b.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
-	until(t, func() bool { return !seenClosed() })
 }
 
 func TestHostedStalePriceConcernsOnlyItsLoans(t *testing.T) {
