@@ -11,7 +11,7 @@ import { type PaymentStore, Payments } from './payment-record.js'
 import { signerOn } from './signer.js'
 import { escrowId } from './text.js'
 import { Traffic } from './traffic.js'
-import { ask, compare, fetchOnce, found, noteVersion, pinOf, promptRootsVersion } from './transport.js'
+import { ask, compare, fetchOnce, found, pinOf } from './transport.js'
 import { Turns } from './turns.js'
 import { canSign } from './utxo.js'
 
@@ -47,15 +47,12 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
     traffic: new Traffic(),
     unconfirmed: new Set(),
     proven: new Map(),
-    version: 0,
     epoch: { number: 0, f: 0, proven: false },
     onNewKeys: options.onNewKeys,
   }
-  noteVersion(link, options.pin?.protocol)
   let pin = options.pin
   if (!pin || pin.keys.length === 0) {
     const clusters = await Promise.all(nodes.map(node => fetchOnce<Schemas['Cluster']>(link, node, '/v1/cluster', { signal })))
-    for (const cluster of clusters) noteVersion(link, cluster.ledgerVersion)
     const met = clusters.map(pinOf)
     met.forEach((other, i) => {
       compare(pin ?? met[0]!, other, nodes[i]!)
@@ -80,9 +77,6 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   if (hash !== c.pin.genesis || c.pin.cluster !== `${text(field(g, 2))}/${hash.slice(0, 32)}`) {
     throw new CofferError('PIN_MISMATCH', 'a node returned a genesis that differs from the pinned one: do not use it')
   }
-  const firstVersion = Number(number(field(g, 1)))
-  for (const version of [firstVersion, cluster.ledgerVersion]) noteVersion(c.link, version)
-  if (c.link.version >= promptRootsVersion && c.link.version > firstVersion) c.pin.protocol = c.link.version
   const epoch = field(g, 5)
   c.link.epoch = { number: Number(number(field(epoch, 1))), f: Number(number(field(epoch, 3))), proven: false }
   const assets: Record<string, Asset> = {}
@@ -179,23 +173,22 @@ export function account(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id
 export interface WalletAccounts {
   /** The account that the wallet opened, followed by the one that it is linked to. It may have either, both or none. */
   accounts: string[]
-  /** Its simple loans, in the order of their nonces. Undefined if the node is older than release 0.4.0. */
-  loans: string[] | undefined
+  /** Its simple loans, in the order of their nonces. */
+  loans: string[]
   /** Its escrow loans, in the order of their nonces. It is absent if there are none. */
   escrows?: string[]
 }
 
 /**
  * Looks up a wallet's accounts. The IDs of its own account and loans are checked by deriving them. A link needs a certified proof,
- * for which a new link waits a few seconds, or a minute before protocol version 6. If several nodes are configured, f + 1 of them
- * must also confirm that the link is current.
+ * for which a new link waits a few seconds. If several nodes are configured, f + 1 of them must also confirm that the link is current.
  */
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
-  const { accounts, loans, escrows = [] } = await listed(c, wallet, path => ask(c, path, { signal }))
+  const { accounts, loans, escrows } = await listed(c, wallet, path => ask(c, path, { signal }))
   return {
     accounts: await verifiedAccounts(c, wallet, accounts, signal),
-    loans: loans && derivable(c, wallet, loans),
+    loans: derivable(c, wallet, loans),
     ...(escrows.length > 0 && { escrows: derivable(c, wallet, escrows, escrowId) }),
   }
 }
@@ -221,7 +214,6 @@ const readsAtOnce = 20
 export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
   const wallet = signerOn(c.signers, signer)
   const list = await listed(c, wallet, path => ask(c, path))
-  if (!list.loans) throw new CofferError('UNKNOWN_PATH', 'the node is too old to list the loans of a wallet: use another node')
   const ids = derivable(c, wallet, list.loans)
   const loans = []
   for (let i = 0; i < ids.length; i += readsAtOnce)
@@ -229,7 +221,7 @@ export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/ac
   return loans.filter(a => a !== undefined)
 }
 
-/** Returns what became of an account's collateral and debt: interest, liquidations, sales and write-offs. It needs a node of 0.5.0. */
+/** Returns what became of an account's collateral and debt: interest, liquidations, sales and write-offs. */
 export function summary(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id}/summary'>> {
   return read(c, '/v1/accounts/{id}/summary', { id })
 }
@@ -259,8 +251,7 @@ export function statement(
   const { from, to, signal } = 'aborted' in options ? { from: undefined, to: undefined, signal: options } : options
   const query = new URLSearchParams({ minIndex: String(c.link.seen) })
   for (const [name, date] of Object.entries({ from, to })) if (date) query.set(name, date instanceof Date ? date.toISOString() : date)
-  const call = { signal, patience: 60_000, csv: true, period: Boolean(from || to) }
-  return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?${query}`, call)
+  return ask(c, `/v1/accounts/${encodeURIComponent(id)}/statement?${query}`, { signal, patience: 60_000, csv: true })
 }
 
 /** Explains what a payout is waiting for, or why a request was rejected. */

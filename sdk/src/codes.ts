@@ -13,7 +13,8 @@ const own = {
   KEYS_UNCONFIRMED: 'too few founding members have signed the new keys: try again in a minute, or enter their published fingerprint',
   NODES_DISAGREE: 'the nodes give different answers: try again in a moment',
   FAR_NONCE:
-    'an earlier signed request has a nonce far above the one that the node reports: use another node, or see KI-88 in the known issues',
+    "an earlier signed request has a nonce far above the one that the node reports: use another operator's node. If that reports " +
+    'the same, wait until the request has expired, check that it was not paid, and remove it from the record of payments',
   UNCERTIFIED: "no node proves yet what became of the account's earlier requests, so nothing was signed: try again in a moment",
   ALREADY_DONE: 'an earlier request was executed although its response was lost or wrong: check your account before you sign again',
   NOT_SIGNED: 'the wallet did not sign the message, so nothing was submitted',

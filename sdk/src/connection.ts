@@ -20,7 +20,7 @@ export interface Pin {
   rotated?: { generation: number; keys: Pin['keys'] }
   /** The escrow guardians that the user has pinned with `coffer web --guardian`. `connect` never takes them from a node. */
   guardians?: { name: string; key: string }[]
-  /** A protocol version that the cluster has reached, so that no node can claim an older one. `connect` sets it from version 6 on. */
+  /** @deprecated It is ignored. Pins that release 0.6.0 stored may have it. */
   protocol?: number
 }
 
@@ -54,8 +54,6 @@ export interface Link {
   unconfirmed: Set<string>
   /** The account to which a proof has linked each wallet. Another proof would add nothing, because a node can repeat an old one. */
   proven: Map<string, string>
-  /** The highest protocol version that the genesis, the pin or any node has shown. It never falls. */
-  version: number
   /** The highest verified epoch, and how many dishonest members it tolerates. It is the genesis's until a proof is verified. */
   epoch: { number: number; f: number; proven: boolean }
   onNewKeys?: ((pin: Pin) => void) | undefined

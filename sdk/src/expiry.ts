@@ -3,7 +3,7 @@
 /** The usual validity is half of what the ledger allows by default, which leaves a margin for a late clock reading. */
 export const lifetime = 5 * 60_000
 
-/** The fields of /v1/cluster that decide the expiry. Nodes up to release 0.4.0 state no maximum. */
+/** The fields of /v1/cluster that decide the expiry. */
 interface Limits {
   ledgerTime: string
   expireAfter?: string

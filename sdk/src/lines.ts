@@ -15,12 +15,12 @@ export interface Fields {
     to: string
     maxFee: string
     refundTo: string
-    /** Returns the collateral to `refundTo` automatically once the debt is repaid. From protocol version 3 on. */
+    /** Returns the collateral to `refundTo` automatically once the debt is repaid. */
     autoReturn?: boolean
     /** With `autoReturn`, the address for an overpayment. If it is absent, the overpayment stays in the account. */
     overpaymentTo?: string
   }
-  /** Borrows a stablecoin against bitcoin that stays in an escrow. From protocol version 4 on. See `coffer-sdk/escrow`. */
+  /** Borrows a stablecoin against bitcoin that stays in an escrow. See `coffer-sdk/escrow`. */
   'Open escrow': {
     /** In BTC. */
     collateral: string
@@ -62,9 +62,9 @@ export interface Fields {
   }
   'Cancel offer': { offer: number }
   'Fill offer': { amount: string; pool: string; collateralPool: string; borrower: string; offer: number }
-  /** Buys tokens of `pool` from its float offer, with the account's supply of the chain's native coin. From protocol version 4 on. */
+  /** Buys tokens of `pool` from its float offer, with the account's supply of the chain's native coin. */
   'Refill float': { amount: string; pool: string }
-  /** Sends an unlisted ERC-20 token from one of the account's own addresses. From protocol version 4 on. */
+  /** Sends an unlisted ERC-20 token from one of the account's own addresses. */
   'Return token': {
     /** The deposit or repayment address that holds the token. */
     from: string
@@ -77,7 +77,7 @@ export interface Fields {
     pool: string
     maxFee: string
   }
-  /** Takes a coin of the Bitcoin pool into a wallet of the account, as a custodian. The amounts are in BTC. From protocol version 6 on. */
+  /** Takes a coin of the Bitcoin pool into a wallet of the account, as a custodian. The amounts are in BTC. */
   'Take custody': { amount: string; to: string; maxFee: string }
   Cancel: object
 }

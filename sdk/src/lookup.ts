@@ -11,8 +11,8 @@ export function accountOf(c: Coffer, signer: string): string {
 /** What one node lists for a wallet. */
 interface Listed {
   accounts: string[]
-  loans?: string[]
-  escrows?: string[]
+  loans: string[]
+  escrows: string[]
 }
 
 const accountIds = (ids: unknown): string[] =>

@@ -15,7 +15,7 @@ export function resolveMax(health: Health, action: string, pool: string): string
   const p = health.positions.find(x => x.pool === pool)
   if (!p) return 'max'
   const withMargin = (amount: string, limit: string | undefined): string => {
-    // Nodes of earlier releases do not name the limit.
+    // A node names no limit if one more base unit would be accepted, but interest may still lower the amount.
     if (limit === undefined ? health.debtValue === '0' : !moving.includes(limit)) return amount
     const units = toUnits(amount, p.decimals)
     return toDecimal(units - units / 1000n, p.decimals)

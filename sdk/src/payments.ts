@@ -9,7 +9,7 @@ import { certifiedRow, confirmed, linearizable } from './confirm.js'
 import type { Coffer } from './connection.js'
 import type { Row } from './keys/proof.js'
 import { type Attempt, competes, isPayment, type Outcome, opensLoan, type Payments, repeats, reported } from './payment-record.js'
-import { ask, found, noteWrite, promptRootsVersion } from './transport.js'
+import { ask, found, noteWrite } from './transport.js'
 
 type Schemas = components['schemas']
 type Get = <T>(path: string) => Promise<T>
@@ -96,63 +96,29 @@ type Verdict = Attempt | 'unused' | 'closed' | 'wait'
 
 async function outcomeOf(c: Coffer, payments: Payments, attempts: Attempt[], next: Attempt, signal?: AbortSignal): Promise<Verdict> {
   const held = attempts[0]!
-  const prompt = c.link.version >= promptRootsVersion
   const done = attempts.find(a => a.outcome && a.outcome !== 'unknown') ?? attempts.find(a => a.outcome)
   if (done && done.outcome !== 'unknown') return done
-  if (done) {
-    // The result has left the row, but a node's history may have it.
-    if (prompt) return (await lookUp(fromAny(c, signal), attempts).catch(() => undefined))?.done ?? done
-    const verdict = await believeNodes(c, payments, attempts, held.nonce + storedResults + 1n, signal)
-    return verdict === 'wait' ? done : verdict
-  }
+  // The result has left the row, but a node's history may have it.
+  if (done) return (await lookUp(c, attempts, signal).catch(() => undefined)) ?? done
   const due = opensLoan(held.action) ? ((await found(dueNonce(c, held.account, signal))) ?? 0n) : next.nonce
   if (due <= held.nonce) return 'unused'
-  if (isPayment(next) && (await settle(c, payments, held.account, signal)) > held.nonce) return 'closed'
-  // A reused loan ID begins with a high nonce, and a node's history then has the openings of its earlier loans too.
-  const reused = opensLoan(held.action) && due > held.nonce + storedResults
-  if (isPayment(next) && (prompt || reused)) return 'wait'
-  // A message that is about to be sent may be ahead of the account, so its own nonce is no evidence.
-  const reached = isPayment(next) ? await dueNonce(c, held.account, signal) : due
-  return reached > held.nonce ? believeNodes(c, payments, attempts, reached, signal) : 'wait'
-}
-
-/**
- * Is `outcomeOf` without a proof. It serves requests that are not payments, and payments before protocol version 6, whose proof
- * can take a minute. The rejection of a payment must be confirmed.
- */
-async function believeNodes(c: Coffer, payments: Payments, attempts: Attempt[], due: bigint, signal?: AbortSignal): Promise<Verdict> {
-  const held = attempts[0]!
-  // A node that knows none of the messages has rejected them only if the nonce's result is still in the row.
-  const denies = (due: bigint, { done, rejected }: Known): boolean =>
-    !done && due > held.nonce && (rejected || due - held.nonce <= storedResults)
-  const known = await lookUp(fromAny(c, signal), attempts)
-  if (known.done) return known.done
-  if (isPayment(held) && !denies(due, known)) return { ...held, outcome: 'unknown' }
-  const rejects = async (node: string, end: AbortSignal): Promise<true | undefined> => {
-    const get: Get = path => linearizable(c, node, path, end)
-    return denies(await nonceAt(get, held.account), await lookUp(get, attempts)) || undefined
-  }
-  if (isPayment(held) && c.nodes.length > 1)
-    if (!(await confirmed(c, 'the rejection', rejects, { account: held.account, signal }).catch(() => false))) return 'wait'
+  if (isPayment(next)) return (await settle(c, payments, held.account, signal)) > held.nonce ? 'closed' : 'wait'
+  // Other requests do not wait for a proof, so the node's word is enough.
+  const succeeded = await lookUp(c, attempts, signal)
+  if (succeeded) return succeeded
   await payments.update(list => list.filter(a => !attempts.some(({ id }) => id === a.id)))
   return 'closed'
 }
 
-interface Known {
-  done?: Attempt
-  rejected: boolean
-}
-
-/** Asks a node which of the messages was executed, or whether the ledger has rejected one. */
-async function lookUp(get: Get, attempts: Attempt[]): Promise<Known> {
-  let rejected = false
+/** Asks a node which of the messages was executed. */
+async function lookUp(c: Coffer, attempts: Attempt[], signal?: AbortSignal): Promise<Attempt | undefined> {
+  const get = fromAny(c, signal)
   for (const a of [...attempts].reverse()) {
     const known = await found(get<Schemas['Request']>(`/v1/requests/${a.id}?account=${a.account}&wait=0s`), 'UNKNOWN_REQUEST')
-    if (known?.phase !== 'applied') continue
-    if (known.code === 'OK') return { done: { ...a, outcome: executed(a, Number(known.logIndex), Number(known.outflow)) }, rejected }
-    rejected ||= known.code !== 'BAD_NONCE'
+    if (known?.phase === 'applied' && known.code === 'OK')
+      return { ...a, outcome: executed(a, Number(known.logIndex), Number(known.outflow)) }
   }
-  return { rejected }
+  return undefined
 }
 
 const executed = ({ id, account, nonce }: Attempt, logIndex: number, outflow: number): Outcome => ({
@@ -216,12 +182,7 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
  */
 export async function isPlausible(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<boolean> {
   const { account } = next
-  const believesOneNode = c.nodes.length === 1 && c.link.version < promptRootsVersion
   const near = (nonce = 0n): boolean => next.nonce < nonce + storedResults
-  if (!isPayment(next) || opensLoan(next.action) || believesOneNode || near(payments.certified.get(account))) return true
-  if (near(await settle(c, payments, account, signal))) return true
-  if (c.link.version >= promptRootsVersion) return false
-  const reached = async (node: string, end: AbortSignal): Promise<true | undefined> =>
-    near(await nonceAt(path => linearizable(c, node, path, end), account)) || undefined
-  return Boolean(await confirmed(c, 'the nonce', reached, { account, signal }).catch(() => false))
+  if (!isPayment(next) || opensLoan(next.action) || near(payments.certified.get(account))) return true
+  return near(await settle(c, payments, account, signal))
 }

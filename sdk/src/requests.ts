@@ -14,7 +14,7 @@ import { type Attempt, attemptOf, competes, type Intent, isPayment, isTracked, o
 import { dueNonce, isPlausible, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
-import { noteVersion, noteWrite } from './transport.js'
+import { noteWrite } from './transport.js'
 import type { Turn } from './turns.js'
 
 type Schemas = components['schemas']
@@ -130,7 +130,6 @@ async function compose(
     ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
     opensLoan(asked.action) ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
   ])
-  noteVersion(c.link, cluster.ledgerVersion)
   const expires = expiryOf(cluster, signer, externalSigner)
   const commandAt = ({ account, nonce }: Pick<Turn, 'account' | 'nonce'>): Command =>
     ({ ...fields, signer, cluster: c.pin.cluster, expires, account, nonce }) as Command
@@ -146,7 +145,7 @@ async function compose(
     throw new CofferError('BAD_NONCE', 'an earlier signed request is waiting for an unused nonce: submit a Cancel request, and try again')
   if (doubtfulFee) throw doubtfulFee
   // A request that was applied meanwhile may have opened another.
-  const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
+  const loans = seen === c.link.seen ? wallet?.loans.concat(wallet.escrows) : undefined
   const hold = { until: Date.now() + Number(expires) - Date.parse(cluster.ledgerTime), ...(signal && { signal }) }
   const recorded = (await payments?.update()) ?? []
   const meanwhile = turns.following.get(owner) // A concurrent request may have been executed since the nonce was read.
@@ -351,7 +350,7 @@ async function turnOf(
 /**
  * Submits a signed message until its outcome is known. It is executed at most once, however often and to whichever node
  * it is sent. After an error with `retryable`, or after a reload, call this again with the same message and signature.
- * A rejection throws a CofferError. It may be a lie, so `prepare` does not rely on it. If the signature names no scheme, it is inferred.
+ * A rejection throws a CofferError. It may be a lie, so `prepare` does not rely on it. Nodes detect a missing scheme.
  *
  * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without
  * it, nodes reject the request with DESTINATION_DOUBTFUL.
@@ -363,10 +362,7 @@ export async function submit(
   options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
 ): Promise<Schemas['Request']> {
   const { text } = prepared
-  const declared =
-    typeof signature === 'string' || 'scheme' in signature
-      ? withScheme(signature)
-      : (await import('./scheme.js')).inferScheme(/\nSigner: (.*)/.exec(text)?.[1] ?? '', text, signature)
+  const declared = typeof signature === 'string' ? withScheme(signature) : signature
   const signed = { ...declared, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) }
   const { payments, turns } = c.link
   const turn = turns.of(textId(text))

@@ -1,4 +1,4 @@
-/** Infers a signature's scheme. Nodes up to release 0.4.0 verify only the scheme that a request declares. */
+/** Infers the scheme that `Wallet.sign` must report, for signers that do not name it. */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { base58, base64nopad } from '@scure/base'
@@ -20,15 +20,15 @@ export function inferScheme(signer: string, text: string, signed: Undeclared): S
   if (scheme === 'bip322' && decodings(signed.signature).some(isCompact)) return { ...signed, scheme: 'bip137' }
   if (scheme === 'ic-ed25519' && decodings(signed.publicKey ?? '').some(key => key.length === secp256k1DerBytes))
     return { ...signed, scheme: 'ic-secp256k1' }
-  return { ...signed, scheme, ...(scheme === 'solana' && (solanaEnvelope(signer, text, signed) ?? unwrapped(signer, text, signed))) }
+  return { ...signed, scheme, ...(scheme === 'solana' && solanaEnvelope(signer, text, signed)) }
 }
 
 /** A BIP-137 signature has 65 bytes, of which the first is from 27 to 42. */
 const isCompact = (bytes: Uint8Array): boolean => bytes.length === 65 && bytes[0]! >= 27 && bytes[0]! <= 42
 
 /** The bytes that a pasted text can stand for in base58, hex or base64, ignoring padding and quotes. */
-function decodings(pasted: string, maxLength = 256): Uint8Array[] {
-  const text = pasted.replace(/[^\w+/-]/g, '').slice(0, maxLength)
+function decodings(pasted: string): Uint8Array[] {
+  const text = pasted.replace(/[^\w+/-]/g, '').slice(0, 256)
   const decoders = [
     () => base58.decode(text),
     () => hexToBytes(text.replace(/^0x/i, '')),
@@ -59,19 +59,4 @@ function solanaEnvelope(signer: string, text: string, signed: Undeclared): Decla
     if (verifies(0, format, ...length)) return { scheme: 'solana-offchain-ledger', format }
   }
   return undefined
-}
-
-/**
- * Reads the output of Ledger's Solana library: the byte 1, the signature and the signed envelope, all in base58.
- * If the signature does not verify, the node receives the whole output and explains its fault.
- */
-function unwrapped(signer: string, text: string, signed: Undeclared): Signed | undefined {
-  const [envelopeAt, domainAt, maxDigits] = [65, 82, 2048]
-  const bytes = decodings(signed.signature, maxDigits).find(b => b[0] === 1 && b[envelopeAt] === 255)
-  if (!bytes) return undefined
-  const signature = base58.encode(bytes.slice(1, envelopeAt))
-  // Only version 0 has a domain, and the other layouts ignore it.
-  const applicationDomain = base58.encode(Uint8Array.from({ length: 32 }, (_, i) => bytes[domainAt + i] ?? 0))
-  const declared = solanaEnvelope(signer, text, { signature, applicationDomain })
-  return declared && { ...declared, signature }
 }

@@ -6,13 +6,6 @@ import { retryAfterSeconds } from './traffic.js'
 
 type Schemas = components['schemas']
 
-/** From this protocol version on, a state root follows a request within about two seconds. Before, it takes up to a minute. */
-export const promptRootsVersion = 6
-
-export function noteVersion(link: Link, version: number | undefined): void {
-  if (version && Number.isSafeInteger(version) && version > link.version) link.version = version
-}
-
 /** Makes later reads wait for a log index that a node has reported. */
 export function noteWrite(link: Link, logIndex: number | undefined): void {
   if (logIndex && Number.isSafeInteger(logIndex) && logIndex > link.seen) link.seen = logIndex
@@ -58,8 +51,6 @@ interface Call {
   patience?: number
   /** A successful response is a CSV file, which is returned as text. */
   csv?: boolean
-  /** The CSV file must be limited to a period, which nodes of 0.3.0 ignore. */
-  period?: boolean
   /** Converts the response. If it throws INVALID_ANSWER, the next node is asked. */
   convert?: (answer: unknown) => unknown
 }
@@ -73,7 +64,7 @@ export async function admitted(link: Link, node: string, post: boolean, signal?:
 }
 
 export async function fetchOnce<T>(link: Link, node: string, path: string, call: Call): Promise<T> {
-  const { body, signal, patience = 10_000, csv, period } = call
+  const { body, signal, patience = 10_000, csv } = call
   await admitted(link, node, body !== undefined, signal)
   const late = AbortSignal.timeout(patience)
   const end = signal ? AbortSignal.any([signal, late]) : late
@@ -93,10 +84,7 @@ export async function fetchOnce<T>(link: Link, node: string, path: string, call:
     signal?.throwIfAborted()
     throw new CofferError('NO_ANSWER', `${node} did not respond`, { node, cause })
   }
-  if (file !== undefined) {
-    if (!period || answer.headers.has('X-Period')) return file as T
-    throw new CofferError('UNAVAILABLE', `${node} runs a release that cannot limit a statement to a period`, { node, retryable: true })
-  }
+  if (file !== undefined) return file as T
   if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
   throw errorOf(node, answer.status, out)
 }
@@ -159,7 +147,6 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   if (before) return before
   const now = fetchOnce<Schemas['Cluster']>(c.link, node, '/v1/cluster', {}).then(cluster => {
     compare(c.pin, pinOf(cluster), node)
-    noteVersion(c.link, cluster.ledgerVersion)
     if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has just started and is still catching up`, { node })
   })
   c.link.vouched.set(node, now)

@@ -2,16 +2,18 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
+import { decode, field, list, number, octets } from '../src/cbor.js'
 import { head } from '../src/keys/cbor-head.js'
 import type { Row } from '../src/keys/proof.js'
 
-type Value = number | string | Uint8Array | Value[] | { [field: number]: Value }
+type Value = number | string | Uint8Array | Value[] | { [field: number]: Value } | { encoded: Uint8Array }
 
 function cbor(v: Value): Uint8Array {
   if (typeof v === 'number') return head(0, v)
   if (v instanceof Uint8Array) return concatBytes(head(2 << 5, v.length), v)
   if (typeof v === 'string') return concatBytes(head(3 << 5, v.length), utf8ToBytes(v))
   if (Array.isArray(v)) return concatBytes(head(4 << 5, v.length), ...v.map(cbor))
+  if ('encoded' in v) return v.encoded
   const fields = Object.entries(v)
   return concatBytes(head(5 << 5, fields.length), ...fields.flatMap(([n, x]) => [cbor(Number(n)), cbor(x)]))
 }
@@ -41,6 +43,13 @@ export const genesisWith = (wallets: string[]) => identified({ ...start, 10: wal
 /** The same for a genesis with this many members. */
 export const genesisOf = (members: number) => identified(startOf(members))
 
+/** Gives the members of an encoded genesis the keys with which `certify` signs. */
+export function withTestMembers(encoded: Uint8Array): Uint8Array {
+  const members = list(field(field(decode(encoded), 5), 2)).map(member => bytesToHex(octets(field(member, 1))))
+  const keys = secrets(members.length).map(secret => bytesToHex(ed25519.getPublicKey(secret)))
+  return hexToBytes(members.reduce((hex, member, i) => hex.replace(member, keys[i]!), bytesToHex(encoded)))
+}
+
 function varint(value: number | bigint): number[] {
   const n = BigInt(value)
   return n < 128n ? [Number(n)] : [Number(n % 128n) + 128, ...varint(n / 128n)]
@@ -50,15 +59,19 @@ const sized = (text: string) => [...varint(text.length), ...utf8ToBytes(text)]
 interface Certifying extends Partial<Pick<Row, 'nonce' | 'results' | 'rootHeight'>> {
   /** The number of members in each epoch, beginning with the genesis. Default: one epoch with one member. */
   members?: number[]
+  /** A result of `withTestMembers`, in place of `members`. */
+  genesis?: Uint8Array
   /** Signs with a key that no member has. */
   forged?: boolean
 }
 
 export function certify(account: string, wallets: string[], options: Certifying = {}): string {
-  const { nonce = 0n, results = [], rootHeight = 0, members = [1], forged } = options
-  const first = startOf(members[0]!)
+  const { nonce = 0n, results = [], rootHeight = 0, forged } = options
+  const first = { encoded: options.genesis ?? cbor(startOf(options.members?.[0] ?? 1)) }
+  const founding = field(decode(first.encoded), 5)
+  const members = options.members ?? [list(field(founding, 2)).length]
   const certificate = (epoch: number, fields: Record<number, Value>) => {
-    const approval = { 1: sha256(cbor(first)), 2: epoch, ...fields }
+    const approval = { 1: sha256(cbor(first)), 2: epoch === 1 ? Number(number(field(founding, 1))) : epoch, ...fields }
     const message = concatBytes(utf8ToBytes('coffer/approval/1'), cbor(approval))
     const sign = (secret: Uint8Array) => ({ 1: ed25519.getPublicKey(secret), 2: ed25519.sign(message, forged ? hash('forger') : secret) })
     return { 1: approval, 2: secrets(members[epoch - 1]!).map(sign) }

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { certifiedRow, confirmed, linearizable } from '../src/confirm.js'
-import { accountOf, type Coffer, connect, findAccount, read } from '../src/index.js'
+import { accountOf, type Coffer, connect, findAccount } from '../src/index.js'
 import { depositAddress } from '../src/keys/index.js'
 import { provenRow } from '../src/keys/proof.js'
 import { certify, genesisOf } from './certified.js'
-import { Cluster, type Lie, pin, proven } from './mock.js'
+import { Cluster, type Lie, ledgerSample, pin } from './mock.js'
 
 const id = 'ab'.repeat(16)
 
@@ -104,20 +104,9 @@ test('the newest valid proof gives the row, and a silent node delays it by a sec
   assert.equal(await certifiedRow(await start(t, 4, proves({ forged: true }), down), id), undefined)
 })
 
-test("the nonce and the results are read from a proof of the ledger's own making", async t => {
-  const c = await connect({ nodes: [(await new Cluster().add(t)).url], pin })
-  const { nonce, results } = provenRow(pin.genesis, proven, (await read(c, '/v1/accounts/{id}/proof', { id: proven })).proof)
+test("the nonce and the results are read from a proof of the ledger's own making", () => {
+  const { nonce, results } = provenRow(ledgerSample.identity.genesis, ledgerSample.account, ledgerSample.proof)
   assert.deepEqual([results.at(-1)?.nonce, results.at(-1)?.code], [nonce - 1n, 'OK'])
-})
-
-test('a stored pin keeps a node from claiming a protocol version before 6', async t => {
-  let ledgerVersion = 5
-  const c = await start(t, 4, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, { ledgerVersion })))
-  assert.deepEqual([c.link.version, c.pin.protocol], [5, undefined])
-  ledgerVersion = 6
-  const stored = (await connect(c)).pin
-  ledgerVersion = 5
-  assert.equal((await connect({ nodes: c.nodes, pin: stored })).link.version, 6)
 })
 
 const signer = 'eip155:1337:0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
@@ -172,7 +161,7 @@ test('a proof overrules the denial of a repayment address only in place of nodes
   ])
 })
 
-test('from protocol version 6 on, the only node must prove an account before it receives a deposit', async t => {
+test('the only node must prove an account before it receives a deposit', async t => {
   let now = Date.now()
   t.mock.method(Date, 'now', () => now)
   let proofs = [{}, proof(4)]
@@ -181,9 +170,6 @@ test('from protocol version 6 on, the only node must prove an account before it 
     now += 6000
     return serves(proofs.shift() ?? {})(path, ...rest)
   })
-  await address(c, 'supply')
-  assert.equal(proofs.length, 2, 'an older cluster would take a minute')
-  c.link.version = 6
   await address(c, 'supply')
   assert.equal(proofs.length, 0)
   proofs = []

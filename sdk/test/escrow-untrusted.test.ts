@@ -33,6 +33,7 @@ const honest = {
 
 async function node(t: TestContext, answers: Record<string, object>) {
   const cluster = new Cluster()
+  cluster.nonces.set(id, 1n)
   const { url } = await cluster.add(t, (path, _, to) => {
     const answer = answers[path.split('?')[0]!]
     return answer && to.end(JSON.stringify(answer))

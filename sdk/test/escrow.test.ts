@@ -42,6 +42,7 @@ const wallet = (tweak: boolean) => escrow.psbtSigner(terms.key, async psbt => si
 /** Connects to one node for each of these versions of the loan. */
 async function nodes(t: TestContext, ...loans: object[]) {
   const cluster = new Cluster()
+  cluster.nonces.set(id, 1n)
   for (const loan of loans) {
     const answers: Record<string, object> = {
       [`/v1/accounts/${id}/escrow`]: loan,
@@ -150,7 +151,6 @@ test('amounts are in whole coins, except in the terms', async t => {
 test("a wallet's escrow loans are found by their derived IDs, and a new one takes the next nonce", async t => {
   const c = await nodes(t, honest)
   assert.deepEqual(await escrow.escrowsOf(c, signer), [id])
-  assert.equal(await escrow.escrowOffer(c), undefined)
   const fields = { collateral: '0.5', amount: '12000', pool: 'usdt.eth', to: signer, refundTo: own, key: terms.key, blocks: 4320 }
   const { command, text } = await prepare(c, { action: 'Open escrow', signer, ...fields })
   assert.equal(command.account, escrowId(pin.cluster, signer, 1n))

@@ -1,10 +1,7 @@
 // Signers outside the browser: their schemes, and their time to sign.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { base58 } from '@scure/base'
 import { connect, prepare, submit } from '../src/index.js'
-import { inferScheme } from '../src/scheme.js'
 import { paste } from '../src/wallets/index.js'
 import { Cluster, pin } from './mock.js'
 import { messageFor } from './page.js'
@@ -30,25 +27,12 @@ test('the scheme of a pasted signature follows from the address and the signatur
   }
 })
 
-test("the envelope of Ledger's Solana library is reduced to its signature, which older nodes need", () => {
-  const v = JSON.parse(readFileSync(new URL('../../../ledger/address/testdata/ledger-envelopes.json', import.meta.url), 'utf8'))
-  const infer = (signature: string, text = v.text) => inferScheme(`solana:test:${v.signer}`, text, { signature })
-  for (const { scheme, envelope } of v.accepted) {
-    const bytes = base58.decode(envelope)
-    const got = infer(envelope)
-    assert.deepEqual([got.scheme, got.signature], [scheme, base58.encode(bytes.slice(1, 65))])
-    assert.equal(got.applicationDomain, scheme === 'solana-offchain-v0' ? base58.encode(bytes.slice(82, 114)) : undefined)
-    assert.equal(infer(envelope, 'another text').signature, envelope)
-  }
-  assert.equal(infer(v.lengthPrefixed).signature, v.lengthPrefixed) // The node advises an update.
-})
-
-test('submit declares a scheme, which older nodes need', async t => {
+test('submit leaves a missing scheme to the node', async t => {
   const c = await connect({ nodes: [(await new Cluster().add(t)).url], pin })
   const p = await prepare(c, { action: 'Open account', signer: single })
   const fetched = t.mock.method(globalThis, 'fetch')
   await submit(c, p, { signature: compact.toString('base64') })
-  assert.equal(JSON.parse(String(fetched.mock.calls[0]?.arguments[1]?.body)).scheme, 'bip137')
+  assert.deepEqual(JSON.parse(String(fetched.mock.calls[0]?.arguments[1]?.body)), { text: p.text, signature: compact.toString('base64') })
 })
 
 test('an external signer gets the time that the ledger allows, and a node cannot claim much more', async t => {
@@ -59,10 +43,9 @@ test('an external signer gets the time that the ledger allows, and a node cannot
     [{ signer: single }, 600, 300],
     [{ signer: single, externalSigner: true }, 600, 600],
     [{ signer: single, externalSigner: true }, 120, 120],
-    [{ signer: single, externalSigner: true }, undefined, 300],
     [{ signer: single, externalSigner: true }, -1, 300],
     [{ signer: single, externalSigner: true }, 1e9, 3600],
-    [{ signer: multisig }, undefined, 86_400],
+    [{ signer: multisig }, 600, 86_400],
     [{ signer: multisig }, 1e9, 86_400],
   ] as const) {
     node.lie = (_, answer) => void Object.assign(answer, { ledgerTime, maxExpirySeconds: claimed, maxMultisigExpirySeconds: claimed })

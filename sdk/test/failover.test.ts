@@ -41,12 +41,15 @@ async function signed(t: TestContext, ...behaviors: Lie[]) {
   return { c, cluster, id, become, send, lose }
 }
 
+const withholdsProofs: Lie = (path, _, to) => path.includes('/proof') && to.writeHead(404).end('{"code":"UNKNOWN_PROOF","retryable":false}')
 /** The node denies every execution. */
 const denies: Lie = (...call) =>
-  rejects(...call) || (!call[0].includes('preview') && answers('/v1/requests/', 200, { phase: 'applied', code: 'BORROW_CAP' })(...call))
+  withholdsProofs(...call) ||
+  rejects(...call) ||
+  (!call[0].includes('preview') && answers('/v1/requests/', 200, { phase: 'applied', code: 'BORROW_CAP' })(...call))
 const soon = () => ({ signal: AbortSignal.timeout(1500) })
 
-// The cluster has a protocol version before 6, and no proofs. node/api/client/histories_test.go tests the SDK with proofs.
+// node/api/client/histories_test.go tests the SDK against the real ledger.
 describe('a signed request', { concurrency: true }, () => {
   for (const [name, fault, later] of [
     ['once reported INTERNAL for /v1/cluster', fails('/v1/cluster'), healthy],
@@ -59,20 +62,6 @@ describe('a signed request', { concurrency: true }, () => {
       await assert.rejects(send(), { code: 'BORROW_CAP' })
       assert.equal((await prepare(c, borrow)).command.nonce, 5n)
     })
-
-  test('is released by the only node, unless the pin has protocol version 6', async t => {
-    const { c, cluster, send } = await signed(t, healthy)
-    cluster.refuses = () => 'BORROW_CAP'
-    await assert.rejects(send(), { code: 'BORROW_CAP' })
-    assert.equal((await prepare(c, borrow)).command.nonce, 5n)
-
-    const newer = await connect({ nodes: c.nodes, pin: { ...pin, protocol: 6 } })
-    const p = await prepare(newer, borrow)
-    await assert.rejects(submit(newer, p, await wallet.sign(p.text)), { code: 'BORROW_CAP' })
-    const waiting = assert.rejects(prepare(newer, borrow, soon()), { name: 'TimeoutError' })
-    assert.equal((await prepare(newer, { action: 'Cancel', signer: wallet.signer })).command.nonce, 6n, 'other requests do not wait')
-    await waiting
-  })
 
   test('is not released on the word of one node and a node of another cluster', async t => {
     const { c, send } = await signed(t, denies, foreign)
@@ -125,6 +114,66 @@ describe('a signed request', { concurrency: true }, () => {
     assert.equal((await send()).phase, 'applied')
     assert.equal(turns, 1)
   })
+})
+
+describe('a node that claims an old protocol version and proves nothing', { concurrency: true }, () => {
+  const claimsOldVersion: Lie = (path, answer, to) => {
+    if (path.startsWith('/v1/cluster')) answer.ledgerVersion = 1
+    return denies(path, answer, to)
+  }
+
+  for (const [name, nodes] of [
+    ['alone', [claimsOldVersion]],
+    ['with an accomplice', [claimsOldVersion, claimsOldVersion]],
+  ] as const) {
+    test(`cannot have a payment signed again ${name}`, async t => {
+      const { c, cluster, id, become, send } = await signed(t, ...nodes)
+      await assert.rejects(send(), { code: 'BORROW_CAP' })
+      assert.equal(cluster.nonces.get(id), 5n, 'the payment was executed')
+      const waiting = assert.rejects(prepare(c, borrow, soon()), { name: 'TimeoutError' })
+      assert.equal((await prepare(c, { action: 'Cancel', signer: wallet.signer })).command.nonce, 5n, 'other requests do not wait')
+      await waiting
+      become(healthy)
+      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+    })
+
+    test(`cannot have a payment signed with a far nonce ${name}`, async t => {
+      const { c, cluster, id } = await signed(t, ...nodes)
+      cluster.nonces.set(id, 1_000_000_000n)
+      await assert.rejects(prepare(await connect(c), borrow, soon()), { name: 'TimeoutError' })
+    })
+  }
+})
+
+test('a stored record with a far nonce blocks payments until it is removed', async t => {
+  const { c, cluster, id } = await signed(t, healthy)
+  const { text } = await prepare(await connect(c), borrow)
+  let record = JSON.stringify([{ text: text.replace('Nonce: 4\n', 'Nonce: 1000000000\n') }])
+  const update = (change: (stored: string) => string): void => {
+    record = change(record)
+  }
+  const restarted = await connect({ nodes: c.nodes, pin: { ...pin, protocol: 6 }, payments: { update } })
+  await assert.rejects(prepare(restarted, borrow), { code: 'FAR_NONCE', message: /remove it from the record of payments/ })
+  record = ''
+  assert.equal((await prepare(restarted, borrow)).command.nonce, cluster.nonces.get(id))
+})
+
+test('a node that waits for the migration is skipped, and its error is retryable', async t => {
+  const problem = { code: 'UNAVAILABLE', detail: 'this node is waiting for the cluster to migrate', retryable: true }
+  const waits: Lie = (...call) => !call[0].startsWith('/v1/genesis') && answers('/v1/', 503, problem)(...call)
+  const { c, id, become, send } = await signed(t, waits, healthy)
+  c.link.at = 0
+  const stream = watch(c, ['markets'])
+  assert.equal((await stream.next()).value?.node, c.nodes[1])
+  await stream.return()
+  assert.equal((await send()).phase, 'applied')
+
+  become(waits, waits)
+  const error = { code: 'UNAVAILABLE', message: problem.detail, retryable: true }
+  await assert.rejects(account(c, id), error)
+  await assert.rejects(connect({ nodes: c.nodes }), error)
+  become(healthy, waits)
+  assert.equal((await account(c, id)).nextNonce, 5)
 })
 
 test('watch tries the next node after INTERNAL', async t => {

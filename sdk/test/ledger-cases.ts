@@ -60,13 +60,6 @@ const cases: Record<string, () => Promise<void>> = {
     await paysAtAnHonestNode()
   },
 
-  async farNonceBeforeVersion6() {
-    await behave(farNonce)
-    await assert.rejects(send(loan('100')))
-    await behave()
-    await assert.rejects(send(loan('100')), { code: 'FAR_NONCE' })
-  },
-
   async relayedGarbage() {
     const form = new AbortController()
     const text = (await prepare(c, loan('100'), form)).text.replace('Nonce: 1\n', 'Nonce: 1000000000\n')
@@ -106,7 +99,7 @@ const cases: Record<string, () => Promise<void>> = {
   },
 
   /** Resubmitting an old message must not close the record of a newer one. The node is honest. */
-  async oldMessageBeforeVersion6() {
+  async oldMessage() {
     const first = await prepare(c, loan('200'))
     await finish(first)
     await cancel(17)
@@ -139,7 +132,7 @@ const cases: Record<string, () => Promise<void>> = {
   },
 
   /** The node is honest. The program checks that its account is open, as the example in docs/build/README.md does. */
-  async openAccountKeepsKeyBeforeVersion6() {
+  async openAccountKeepsKey() {
     await cancel(17)
     await send(loan('100'), 'invoice')
     await prepare(c, { action: 'Open account', signer })
@@ -147,7 +140,7 @@ const cases: Record<string, () => Promise<void>> = {
     assert.equal(await loans(), 1)
   },
 
-  async openAccountKeepsRecordBeforeVersion6() {
+  async openAccountKeepsRecord() {
     await cancel(17)
     await behave('answer=lost')
     await assert.rejects(send(loan('100')))

@@ -17,7 +17,7 @@ import {
   why,
 } from '../src/index.js'
 import { depositAddress, deriveAddress, proof } from '../src/keys/index.js'
-import { Cluster, type Json, type Lie, pin, proven } from './mock.js'
+import { Cluster, type Json, type Lie, ledgerSample, pin } from './mock.js'
 import { testWallet } from './wallet.js'
 
 // The first of two nodes tells one lie at a time, and each test checks that the lie does no harm.
@@ -216,12 +216,19 @@ test('what a text is', async t => {
 })
 
 test('a proof', async t => {
-  const { cluster, c } = await between(t)
+  const { account: proven, identity, genesis } = ledgerSample
+  let served = ledgerSample.proof
+  const node = await new Cluster().add(t, (path, answer, to) => {
+    if (path.startsWith('/v1/cluster')) Object.assign(answer, identity)
+    if (path.startsWith('/v1/genesis')) answer.genesis = genesis
+    return path.includes('/proof') && to.end(JSON.stringify({ proof: served }))
+  })
+  const c = await connect({ nodes: [node.url] })
   const shown = await proof(c, proven)
   assert.deepEqual([shown.account, shown.pools[0]?.supplied, shown.pools[0]?.total], [proven, '1', '1.00000016'])
   assert.ok(shown.rootHeight > 0 && shown.height >= shown.rootHeight)
   await assert.rejects(proof(c, id), is('PROOF_INVALID'), "another account's")
-  cluster.nodes[0]!.lie = on(`/v1/accounts/${proven}/proof`, a => Object.assign(a, { proof: digit(a.proof) }))
+  served = digit(served)
   await assert.rejects(proof(c, proven), is('PROOF_INVALID'), 'a digit')
 })
 

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { inspect } from 'node:util'
-import { account, accountId, accountsOf, connect, escrowId, findAccount, loanId, prepare, read } from '../src/index.js'
+import { account, accountId, accountsOf, connect, escrowId, findAccount, loanId, prepare } from '../src/index.js'
 import { depositAddress } from '../src/keys/index.js'
 import { provenRow } from '../src/keys/proof.js'
 import { certify, genesis, genesisHash } from './certified.js'
-import { Cluster, type Lie, pin, proven } from './mock.js'
+import { Cluster, type Lie, ledgerSample, pin } from './mock.js'
 
 const address = '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
 const signer = `eip155:1337:${address}`
@@ -38,12 +38,11 @@ const names =
     return to.writeHead(hex ? 200 : 404).end(JSON.stringify(hex ? { proof: hex } : { code: 'UNKNOWN_PROOF', retryable: false }))
   }
 
-test("the wallets are read from a proof of the ledger's own making", async t => {
-  const c = await connect({ nodes: [(await new Cluster().add(t)).url], pin })
-  const { proof } = await read(c, '/v1/accounts/{id}/proof', { id: proven })
+test("the wallets are read from a proof of the ledger's own making", () => {
+  const { identity, account, proof } = ledgerSample
   assert.deepEqual(
-    provenRow(pin.genesis, proven, proof).wallets.map(wallet => accountId(pin.cluster, wallet)),
-    [proven],
+    provenRow(identity.genesis, account, proof).wallets.map(wallet => accountId(identity.cluster, wallet)),
+    [account],
   )
 })
 

@@ -2,26 +2,35 @@ import { readFileSync } from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
+import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { decode, field, raw } from '../src/cbor.js'
 import { loanId, textId } from '../src/index.js'
 import { deriveAddress } from '../src/keys/index.js'
+import type { Row } from '../src/keys/proof.js'
+import { certify, withTestMembers } from './certified.js'
 
 // biome-ignore lint/suspicious/noExplicitAny: whatever a node answers
 export type Json = any
 
 const data = (name: string): Json => JSON.parse(readFileSync(new URL(`../../testdata/${name}`, import.meta.url), 'utf8'))
 const proofs = data('proofs.json')
-const genesis = raw(field(decode(hexToBytes(proofs.proof)), 1))
+const sample = decode(hexToBytes(proofs.proof))
+const identityOf = (hash: string) => ({ cluster: `coffer-test/${hash.slice(0, 32)}`, genesis: hash })
+/** The proof that the ledger wrote into testdata, with its account and its cluster. */
+export const ledgerSample = {
+  proof: proofs.proof as string,
+  account: field(sample, 5) as string,
+  genesis: bytesToHex(raw(field(sample, 1))),
+  identity: identityOf(proofs.genesis),
+}
+const genesis = withTestMembers(raw(field(sample, 1)))
 const chains = { btc: 'bip122:0f9188f13cb7b2c71f2a335e3a4fc328', eth: 'eip155:1337' }
 export const pin = {
-  cluster: `coffer-test/${proofs.genesis.slice(0, 32)}`,
-  genesis: proofs.genesis,
+  ...identityOf(bytesToHex(sha256(genesis))),
   keys: data('addresses.json').pin.keys,
   chains,
 }
-/** The account of the proof in testdata. */
-export const proven: string = field(decode(hexToBytes(proofs.proof)), 5) as string
 
 /** Makes one node lie: it modifies a response in place, or handles the call itself. */
 export type Lie = (path: string, answer: Json, to: ServerResponse) => unknown
@@ -44,6 +53,7 @@ export class Cluster {
   /** Returns a code for the messages that the ledger rejects. They still consume their nonce. */
   refuses = (_: string): string | undefined => undefined
   #results = new Map<string, { status: number; body: Json }>()
+  #rows = new Map<string, Row['results']>()
   #events: { id: number; name: string }[] = []
   #streams = new Map<ServerResponse, number>()
 
@@ -109,7 +119,6 @@ export class Cluster {
     if (kind === 'pools') return ok({ id, payoutFee: { fee: '1000000', suggestedMaxFee: '2000000' } })
     if (part === 'why') return ok({ id, waitingFor: [{ what: 'signing' }], amount: '1500000', asset: 'usdt.eth' })
     if (kind !== 'accounts') return undefined
-    if (part === 'proof') return ok({ proof: proofs.proof })
     if (part === 'token-return') return ok({ code: 'OK', fees: [{ pool: 'usdc.base', fee: '1500000', suggestedMaxFee: '3000000' }] })
     if (part === 'activities') {
       const all = ['3', '2', '1'].map(n => ({ id: n, asset: 'btc', amount: `${n}0000000` }))
@@ -117,6 +126,10 @@ export class Cluster {
       return ok({ activities: all.slice(from, from + 2), ...(from === 0 && { next: '2' }) })
     }
     const nonce = this.nonces.get(id)
+    if (part === 'proof') {
+      if (nonce === undefined) return no(404, 'UNKNOWN_PROOF')
+      return ok({ proof: certify(id, [], { genesis, nonce, results: this.#rows.get(id) ?? [], rootHeight: this.height }) })
+    }
     if (nonce === undefined) return no(404, 'UNKNOWN_ACCOUNT')
     const addresses = ['btc', 'eth'].flatMap(chain =>
       (['supply', 'repay'] as const).map(purpose => deriveAddress(pin, { account: id, chain, purpose })),
@@ -145,6 +158,8 @@ export class Cluster {
     this.height++
     const code = this.refuses(text)
     if (!opens || !code) this.nonces.set(account, due + 1n)
+    const stored = { nonce: due, id: textId(text), code: code ?? 'OK', logIndex: this.height, outflow: 0 }
+    this.#rows.set(account, [...(this.#rows.get(account) ?? []), stored].slice(-16))
     const applied = { id: textId(text), account, phase: 'applied', code: 'OK', logIndex: this.height, asOf: this.height }
     const result = code ? { status: 422, body: { ...problem, code, logIndex: this.height } } : { status: 200, body: applied }
     this.#results.set(textId(text), result)

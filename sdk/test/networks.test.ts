@@ -136,7 +136,7 @@ test('a payment link without a chain ID gets a warning outside Ethereum', async 
 })
 
 test('an unsigned loan warns of a payment link without a chain ID outside Ethereum', async t => {
-  const c = await withBase(t, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, { ledgerVersion: 5 })))
+  const c = await withBase(t)
   const terms = { collateral: '1000', collateralPool: 'usdt.eth', amount: '100', pool: usdc.id, refundTo: `ethereum:${to}` }
   assert.match((await prepareUnsignedLoan(c, { ...terms, to: `ethereum:${to}` })).warning ?? '', /names no network/)
   assert.equal((await prepareUnsignedLoan(c, { ...terms, to: `ethereum:${to}@8453` })).warning, undefined)

@@ -20,7 +20,7 @@ async function send(to: Coffer, ask: Ask, options: { signal?: AbortSignal; idemp
   await submit(to, prepared, await wallet.sign(prepared.text), { ...(options.signal && { signal: options.signal }) })
 }
 
-async function restart(nodes: string[], { protocol: _, ...pin }: Pin): Promise<string> {
+async function restart(nodes: string[], pin: Pin): Promise<string> {
   const isFirst = !c
   const update = (change: (before: string) => string): void => {
     stored = change(stored)

@@ -103,7 +103,7 @@ const cases: Record<string, () => Promise<void>> = {
   },
 
   /** A proxy times out, and forwards the message late. The signal with which the second was prepared has run out. */
-  async ownNonceBeforeVersion6() {
+  async ownNonce() {
     const deadline = new AbortController()
     const first = await prepare(c, loan('100'), { idempotencyKey: 'invoice' })
     const second = await prepare(c, loan('200'), deadline)

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import test, { type TestContext } from 'node:test'
 import { account, type Code, CofferError, connect, type Pin } from '../src/index.js'
 import { depositAddress, deriveAddress, repin } from '../src/keys/index.js'
-import { Cluster, type Json } from './mock.js'
+import { Cluster, type Json, type Lie } from './mock.js'
 
 // The Go tests write these answers of a node after two key rotations. The cluster has four members, and m is 3.
 const vectors: Json = JSON.parse(readFileSync(new URL('../../testdata/rotation.json', import.meta.url), 'utf8'))
@@ -14,15 +14,16 @@ async function rotated(t: TestContext, pin: Pin = vectors.pin) {
   const said = { notices: structuredClone(vectors.notices) as Json[], genesis: vectors.genesis as string, address: vectors.address }
   const cluster = new Cluster()
   cluster.nonces.set(vectors.account, 1n)
-  const node = await cluster.add(t, (path, answer, to) => {
+  const serve: Lie = (path, answer, to) => {
     if (path.startsWith('/v1/keys')) to.end(JSON.stringify({ notices: said.notices }))
     if (path.startsWith('/v1/cluster')) Object.assign(answer, { cluster: pin.cluster, genesis: pin.genesis, keys: pin.keys })
     if (path.startsWith('/v1/genesis')) answer.genesis = said.genesis
     if (path.startsWith('/v1/accounts')) answer.addresses = [said.address]
-  })
+  }
+  // The vectors have no account proof, so two nodes must confirm the address.
+  const nodes = [(await cluster.add(t, serve)).url, (await cluster.add(t, serve)).url]
   const stored: Pin[] = []
-  const c = await connect({ nodes: [node.url], pin, onNewKeys: next => stored.push(structuredClone(next)) })
-  c.link.version = 5 // The vectors have no account proof, which a deposit needs from protocol version 6 on.
+  const c = await connect({ nodes, pin, onNewKeys: next => stored.push(structuredClone(next)) })
   return { said, stored, c }
 }
 

@@ -25,11 +25,10 @@ const asked = { collateral: '0.5', collateralPool: 'btc', amount: '12000', pool:
 /** Three nodes that keep unsigned loans, and one prepared loan. */
 async function setUp(t: TestContext) {
   const cluster = new Cluster()
-  const state = { version: 5, loan: { phase: 'WAITING' } as Json, finds: [[], [], []] as string[][] }
+  const state = { loan: { phase: 'WAITING' } as Json, finds: [[], [], []] as string[][] }
   const serve =
     (node: number): Lie =>
     (path, answer, response) => {
-      if (path.startsWith('/v1/cluster')) answer.ledgerVersion = state.version
       if (answer?.addresses && state.loan) answer.loan = { receipt: cluster.posted.find(text => text.includes(answer.id)), ...state.loan }
       const finds = state.finds[node]?.map(account => ({ kind: 'inflow', account }))
       return path.startsWith('/v1/search') && response.end(JSON.stringify({ finds }))
@@ -57,11 +56,9 @@ test('texts and account IDs match the vectors of the ledger', () => {
   }
 })
 
-test('every loan has its own salt, and none is prepared before protocol version 5', async t => {
-  const { c, state, receipt } = await setUp(t)
+test('every loan has its own salt', async t => {
+  const { c, receipt } = await setUp(t)
   assert.notEqual((await prepareUnsignedLoan(c, asked)).terms.salt, receipt.terms.salt)
-  state.version = 4
-  await assert.rejects(prepareUnsignedLoan(c, asked), { code: 'NOT_ALLOWED' })
 })
 
 test('a receipt is rejected if any character is changed or missing', async t => {

@@ -89,7 +89,7 @@ async function connected(t: TestContext, lie?: Lie) {
   const cluster = new Cluster()
   cluster.nonces.set(id, 4n)
   const node = await cluster.add(t, (path, answer, out) => {
-    if (path.startsWith('/v1/cluster')) Object.assign(answer, { ledgerVersion: 5 }).chains.unshift({ name: 'ltc', caip2: rltc.caip2 })
+    if (path.startsWith('/v1/cluster')) answer.chains.unshift({ name: 'ltc', caip2: rltc.caip2 })
     if (path.startsWith('/v1/assets'))
       answer.assets.push({ id: 'ltc', symbol: 'LTC', decimals: 8, chain: 'ltc', caip2: rltc.caip2, pool: true })
     if (answer?.addresses) answer.chainAddresses = [{ ...own }]

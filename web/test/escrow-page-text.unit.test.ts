@@ -12,6 +12,7 @@ import { stalled } from '../src/lib/networks.ts'
 import { standstill } from '../src/lib/standstill.ts'
 import type { Schemas } from '../src/lib/types.ts'
 import { listing, nodeName, onNetwork, unconnected } from '../src/lib/words.ts'
+import { provingNode } from './proving-node.ts'
 
 const [vector] = JSON.parse(readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'))
 const stranger = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
@@ -71,8 +72,8 @@ test('the borrowed amount has the decimals of the terms', () => {
   assert.equal(view?.amount, viewWith({}).amount)
 })
 
-test('the amount that a borrower reviews on another device is the one that the address commits to', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': usdt } } as unknown as Coffer
+test('the amount that a borrower reviews on another device is the one that the address commits to', async t => {
+  const c = provingNode(t, vector.terms.account)
   const view = viewWith({ usdt: { pool: 'x' }, listed: { symbol: 'USDT', decimals: 8 } })
   const agreement = reviewed(c, loan)
   assert.ok((await resume(c, loan, { ...agreement, height: 500, guardians: vector.terms.guardians })).verified)

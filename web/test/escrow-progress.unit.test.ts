@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import type { Coffer, Pool } from 'coffer-sdk'
+import type { Pool } from 'coffer-sdk'
 import { type EscrowLoan, keySigner } from 'coffer-sdk/escrow'
 import { resume, reviewed } from '../src/escrow/progress.ts'
 import { headline, viewOf } from '../src/escrow/view.ts'
+import { provingNode } from './proving-node.ts'
 
 const [vector] = JSON.parse(readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'))
 const pools = [
@@ -17,8 +18,8 @@ const loanWith = (fields: object) =>
     ...{ feeReserve: '0', debt: '0', balance: '0', releasable: '0', healthFactor: null, ...fields },
   }) as unknown as EscrowLoan
 
-test('after an address was shown, other terms for the same loan are refused', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
+test('after an address was shown, other terms for the same loan are refused', async t => {
+  const c = provingNode(t, vector.terms.account)
   const loan = loanWith({ phase: 'ACTIVE' })
   const confirmed = { ...reviewed(c, loan), height: 500, guardians: vector.terms.guardians }
   const { verified } = await resume(c, loan, confirmed)

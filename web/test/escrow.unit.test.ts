@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import type { Coffer, Pool } from 'coffer-sdk'
+import type { Pool } from 'coffer-sdk'
 import { type EscrowLoan, keySigner } from 'coffer-sdk/escrow'
 import { checkFacts, worstLoss } from '../src/escrow/checks.ts'
 import { heightIn, keysIn, resume, reviewed } from '../src/escrow/progress.ts'
@@ -10,6 +10,7 @@ import { healthOf } from '../src/lib/health.ts'
 import { healthAfter } from '../src/lib/position.ts'
 import type { Schemas } from '../src/lib/types.ts'
 import { escrowNews, type Told, warnings } from '../src/lib/warnings.ts'
+import { provingNode } from './proving-node.ts'
 
 const [vector] = JSON.parse(readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'))
 const pools = [
@@ -32,8 +33,8 @@ const shown = (fields: object) => {
   return { ...view, text: headline(view).join('').replaceAll('\u00a0', ' ') }
 }
 
-test('escrow 05: after a reload, the address needs the same terms, a valid proof and a saved kit', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
+test('escrow 05: after a reload, the address needs the same terms, a valid proof and a saved kit', async t => {
+  const c = provingNode(t, vector.terms.account)
   const loan = loanWith({ phase: 'WAITING' })
   const confirmed = { ...reviewed(c, loan), height: 500, guardians: vector.terms.guardians }
   const reached = async (progress: object, of = loan) => Object.keys(await resume(c, of, progress)).at(-1)

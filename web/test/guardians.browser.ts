@@ -27,12 +27,6 @@ test('the Safety page shows that too few guardians are watching', { timeout }, a
   await done()
 })
 
-test('the Safety page says that an older cluster does not know whether guardians are watching', { timeout }, async () => {
-  const { page, done } = await visitWith('#/risk', /\/v1\/bonds/, { ...covered, insured: true, bondWatch: undefined })
-  await page.getByText('Whether the guardians are watching is unknown').waitFor()
-  await done()
-})
-
 test('a vote shows the cover that would follow it', { timeout }, async () => {
   const theftCover = { nowBps: 14_300, afterBps: 9_500, suspendsDeposits: true }
   const admission = { hash: 'ab'.repeat(32), proposal: { kind: 'admit' }, effects: [], by: 'node-1', yes: [], needs: 3, theftCover }

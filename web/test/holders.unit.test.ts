@@ -11,13 +11,12 @@ test('reserves are those of one count, and count as covered only if a recent cou
   const good = '2026-01-01T00:00:00Z'
   const of = (custody: object, deficit = '0', age = 0) =>
     reservesOf(
-      { amount: '61', books: '66', leaving: '5', missing: '0', good, ...custody } as Schemas['Custody'],
+      { amount: '61', mustHold: '61', missing: '0', good, counted: good, ...custody } as Schemas['Custody'],
       { decimals: 6, deficit },
       Date.parse(good) + age,
     )
   assert.deepEqual(of({}), { required: '61', counted: good, covered: true })
-  assert.deepEqual(of({ books: '55', amount: '50', counted: 'later' }, '10'), { required: '50', counted: 'later', covered: false })
-  assert.equal(of({ missing: '1' }).counted, undefined, 'a failed count is newer than the last good one')
+  assert.deepEqual(of({ mustHold: '50', amount: '50', counted: 'later' }, '10'), { required: '50', counted: 'later', covered: false })
   for (const r of [of({ amount: '60' }), of({ missing: '1' }), of({ good: undefined }), of({}, '0', 600_000)])
     assert.equal(r.covered, false)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Pool } from 'coffer-sdk'
-import { deficit, limitOf, maxDeposit } from '../src/lib/limits.ts'
+import { deficit, limitOf } from '../src/lib/limits.ts'
 import type { Schemas } from '../src/lib/types.ts'
 
 const holding = (position: Partial<Schemas['Position']>) =>
@@ -22,11 +22,8 @@ test('a limit that interest lowers is shown with a margin', () => {
   assert.equal(limitOf(holding({ maxBorrow: '100', maxBorrowLimit: 'BORROW_CAP' }), 'Borrow', 'usdt.eth').amount, '99.9')
 })
 
-test('a pool names its room and its deficit', () => {
+test('a pool names its deficit', () => {
   const pool = (fields: Partial<Pool>) => ({ symbol: 'USDT', decimals: 6, deficit: '0', ...fields }) as Pool
-  assert.equal(maxDeposit(pool({})), undefined)
-  assert.equal(maxDeposit(pool({ supplyHeadroom: '5' })), '5')
-  assert.equal(maxDeposit(pool({ supplyHeadroom: '5', maxDeposit: '4' })), '4')
   assert.equal(deficit(pool({})), '')
   assert.match(deficit(pool({ deficit: '16952.001' })), /16,952\.01/)
 })

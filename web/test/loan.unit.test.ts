@@ -249,13 +249,6 @@ test('the page of a loan in bitcoin has the price to which bitcoin may rise', ()
   assert.equal(rise({}, { supplied: '0.5' }, { owed: '10000' }), undefined)
 })
 
-test('credited bitcoin is not called confirmed early by a node that reports no depth for collateral', () => {
-  const activities = [activity({ state: 'CREDITED', confirmations: 2, requiredConfirmations: 2 })]
-  const now = (status: string) =>
-    loan({ account: account({ phase: 'WAITING', status }, {}, {}), activities }, { ...btc, chain: 'btc' }).find(s => s.at === 'now')?.what
-  assert.deepEqual(['confirming', 'processing'].map(now), ['Waiting for more confirmations', 'Collateral confirmed'])
-})
-
 test('a unit lost to rounding is not shown as negative interest', () => {
   const label = (amount: string) => balanceRows({ side: 'collateral', lines: [{ kind: 'interest', amount }] }, 8).rows[0]?.label
   assert.deepEqual(['0.00000001', '-0.00000001'].map(label), ['Interest earned', undefined])

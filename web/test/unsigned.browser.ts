@@ -238,13 +238,3 @@ test('a return address does not list the loan as its own, but can act on its pag
   assert.doesNotMatch(await mainText(page), /Supply more|More actions/)
   await done()
 })
-
-test('before protocol version 5, the form asks for a wallet', async () => {
-  const { page, done } = await visitFresh(`${origin}/#/`, page =>
-    rewrite<object>(page, '/v1/cluster', answer => Object.assign(answer, { ledgerVersion: 4 })),
-  )
-  await page.getByText('Repayment options').click()
-  await page.getByLabel('Return my BTC automatically').waitFor()
-  assert.deepEqual(await page.locator('form .act button').allInnerTexts(), ['Connect wallet'])
-  await done()
-})

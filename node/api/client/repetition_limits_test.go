@@ -113,15 +113,11 @@ func TestSDKRepetitions(t *testing.T) {
 	}
 	for _, name := range []string{
 		"backWhileSubmitting", "falseLogIndex", "unreadableLogIndex", "olderTab", "otherSuccess",
-		"ownNonceBeforeVersion6", "outOfOrder",
+		"ownNonce", "outOfOrder",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-				if strings.HasSuffix(name, "BeforeVersion6") {
-					g.Version = 5
-				}
-			})
+			cluster := apitest.NewWithKeys(t)
 			net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
 			defer net.Close()
 			lender, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)

@@ -21,18 +21,14 @@ func TestSDKOnTheLedger(t *testing.T) {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
 	for _, name := range []string{
-		"openAccountKeepsKeyBeforeVersion6", "openAccountKeepsRecordBeforeVersion6",
-		"farNonceThroughAfter", "oldMessageBeforeVersion6", "adoptedPayment", "oldNonce",
-		"farNonceAfterRepayment", "farNonceBeforeVersion6", "relayedGarbage", "resentSuccess", "oldResult",
+		"openAccountKeepsKey", "openAccountKeepsRecord",
+		"farNonceThroughAfter", "oldMessage", "adoptedPayment", "oldNonce",
+		"farNonceAfterRepayment", "relayedGarbage", "resentSuccess", "oldResult",
 		"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-				if strings.HasSuffix(name, "BeforeVersion6") {
-					g.Version = 5
-				}
-			})
+			cluster := apitest.NewWithKeys(t)
 			net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
 			defer net.Close()
 			lender, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)

@@ -25,7 +25,6 @@ export async function escrowOffer(c: Coffer): Promise<EscrowOffer | undefined> {
     const { escrows: _, next: __, ...offer } = await read(c, '/v1/escrows', { limit: 1 })
     return offer.offered ? checked(offer) : undefined
   } catch (e) {
-    if (e instanceof CofferError && e.code === 'UNKNOWN_PATH') return undefined // The node runs an earlier release.
     // The conditions are checked after the read, so it is the retry that reaches the next node.
     if (e instanceof CofferError && e.code === 'INVALID_ANSWER') c.link.at = (c.link.at + 1) % c.nodes.length
     throw e

@@ -6,12 +6,10 @@ import type { Coffer } from '../connection.js'
 import { accountOf, derivable, listed } from '../lookup.js'
 import { signerOn } from '../signer.js'
 import { escrowId, loanId } from '../text.js'
-import { pause, promptRootsVersion } from '../transport.js'
+import { pause } from '../transport.js'
 
 /** The members certify the accounts at least once a minute, so a new link has a proof within this time. */
 const certifiedWithinMillis = 90_000
-/** The pause between attempts before protocol version 6, when a proof takes up to a minute. */
-const slowRetryMillis = 3000
 
 /**
  * Returns the wallet's own account if it is open, followed by the one that it is linked to. `claimed` is one node's list of them.
@@ -33,7 +31,7 @@ export async function verifyLink(c: Coffer, wallet: string, claimed: string[], s
       continue // The proof has shown a larger committee, so more nodes must confirm the link.
     }
     if (Date.now() > until) throw new CofferError('LINK_UNPROVEN', undefined, { retryable: true })
-    await pause(c.link.version >= promptRootsVersion ? retryMillis : slowRetryMillis, signal)
+    await pause(retryMillis, signal)
   }
 }
 

@@ -4,7 +4,7 @@ import { CofferError } from '../codes.js'
 import type { Asset } from '../coins.js'
 import { certifiedRow, confirmedRead, nodesNeeded, retryMillis } from '../confirm.js'
 import type { Coffer } from '../connection.js'
-import { found, pause, promptRootsVersion } from '../transport.js'
+import { found, pause } from '../transport.js'
 
 type Schemas = components['schemas']
 
@@ -31,8 +31,8 @@ const proofMillis = 10_000
  * Fails unless the cluster watches an address that one node has reported. An address can be derived correctly and still be unwatched:
  * the account may never have been opened, or the cluster may not use Taproot. `pinned` means that every account has such an address.
  *
- * Confirmation by f + 1 nodes suffices. Without it, no node may deny the address, and from protocol version 6 on, a proof must show
- * that the account exists. Nodes that are down must not withhold a repayment address, so it needs a proof only to overrule a denial.
+ * Confirmation by f + 1 nodes suffices. Without it, no node may deny the address, and a proof must show that the account exists.
+ * Nodes that are down must not withhold a repayment address, so it needs a proof only to overrule a denial.
  */
 export async function confirmWatched(
   c: Coffer,
@@ -55,7 +55,7 @@ export async function confirmWatched(
     if (tried === maxDeniedTries) throw new CofferError('NO_ANSWER', 'too few nodes confirmed the deposit address: try again in a moment')
     await pause(retryMillis)
   }
-  if (repayment || c.link.version < promptRootsVersion) return
+  if (repayment) return
   for (const until = Date.now() + proofMillis; !(await certifiedRow(c, id)); await pause(retryMillis))
     if (Date.now() > until) throw new CofferError('NO_ANSWER', 'no proof shows yet that this account exists: try again in a moment')
 }

@@ -1,4 +1,4 @@
-/** Opens, finds and restores unsigned loans. They need protocol version 5. */
+/** Opens, finds and restores unsigned loans. */
 import { bytesToHex, randomBytes } from '@noble/hashes/utils.js'
 import type { components } from '../api.js'
 import { ask, type Coffer, found, read } from '../client.js'
@@ -29,7 +29,6 @@ export async function prepareUnsignedLoan(c: Coffer, asked: UnsignedAsk, options
     completed(c, { ...asked, action: 'Open loan' }, '', options.signal),
     read(c, '/v1/cluster', {}, options.signal),
   ])
-  if (!(cluster.ledgerVersion >= 5)) throw new CofferError('NOT_ALLOWED', 'an unsigned loan needs a cluster with protocol version 5')
   const expires = new Date(Math.max(Date.parse(cluster.ledgerTime) + lifetime, (Date.parse(cluster.expireAfter ?? '') || 0) + 1000))
   const { text } = makeReceipt(c, { ...fields, salt: bytesToHex(randomBytes(16)), expires } as UnsignedTerms)
   const warning = payeeWarning(c, asked)

@@ -5,7 +5,7 @@
 import { type Coffer, CofferError, connect, type Pin, read, pools as readPools, watch } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
 import { alone } from './alone.ts'
-import { payments, withProtocol } from './payments.ts'
+import { payments } from './payments.ts'
 import { storeKeys, withNewestKeys } from './rotated.ts'
 import { Rounds } from './rounds.ts'
 import { listing, nodeName } from './words.ts'
@@ -71,10 +71,10 @@ export async function start() {
         nodes: nodes.length > 0 ? nodes : [location.origin],
         onNewKeys: storeKeys,
         payments,
-        ...(remembered && { pin: withProtocol(remembered) }),
+        ...(remembered && { pin: remembered }),
       })
       listing.assets = Object.values(c.assets)
-      net.client = { ...c, pin: withNewestKeys(withProtocol(c.pin)) }
+      net.client = { ...c, pin: withNewestKeys(c.pin) }
       net.pinned = pin !== undefined
       net.failed = undefined
       if (!pin) store(c.pin)

@@ -100,10 +100,7 @@ export function loan(
       at: 'now',
       more: `by ${when(l.until)}`,
     })
-  // Nodes of release 0.4.0 report only the depth at which bitcoin is credited.
-  if (arrived && !granted && collateral.chain === 'btc' && l.status === 'confirming' && !came?.collateralConfirmations)
-    stops.push({ what: 'Waiting for more confirmations', at: 'now', more: 'You can close this page.' })
-  else if (arrived)
+  if (arrived)
     stops.push({
       what: 'Collateral confirmed',
       at: granted ? 'done' : 'now',

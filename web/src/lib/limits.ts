@@ -4,9 +4,6 @@ import { coins } from './format.ts'
 import type { Schemas } from './types.ts'
 import { refusal } from './words.ts'
 
-/** The largest deposit that a pool has room for, if there is a limit. Nodes of earlier releases report only the supply cap. */
-export const maxDeposit = (pool: Pool): string | undefined => pool.maxDeposit ?? pool.supplyHeadroom
-
 /** A sentence about the pool's deficit. It is empty if there is none. */
 export const deficit = (pool: Pool | undefined): string =>
   pool && Number(pool.deficit) > 0

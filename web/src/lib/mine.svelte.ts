@@ -84,7 +84,7 @@ async function readHoldings(c: Coffer, ids: (string | Receipt)[], withActivities
 }
 
 export async function loanIds(c: Coffer, signer: string): Promise<string[]> {
-  const { loans = [], escrows = [] } = await walletAccounts(c, signer)
+  const { loans, escrows = [] } = await walletAccounts(c, signer)
   return [...loans, ...escrows]
 }
 

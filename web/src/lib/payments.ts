@@ -1,5 +1,4 @@
-import type { PaymentStore, Pin } from 'coffer-sdk'
-import { store, stored } from './storage.ts'
+import type { PaymentStore } from 'coffer-sdk'
 
 const entry = 'coffer.payments'
 
@@ -28,19 +27,4 @@ export const payments: PaymentStore = {
       unsaved = after
     }
   },
-}
-
-/**
- * Returns the pin with the highest protocol version that this browser has seen, and stores that. It is kept apart from the pin,
- * which may come from the page's server.
- */
-export function withProtocol(pin: Pin): Pin {
-  const name = `coffer.protocol.${pin.genesis}`
-  const protocol = Math.max(pin.protocol ?? 0, Number(stored(name)) || 0)
-  try {
-    if (protocol) store(name, protocol)
-  } catch {
-    // The browser blocks storage, so the version lasts for this visit only.
-  }
-  return protocol ? { ...pin, protocol } : pin
 }

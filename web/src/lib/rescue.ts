@@ -1,6 +1,5 @@
 /** What a borrower must send to bring a loan back to a good health factor. Amounts are decimal text in whole coins. */
 import { type Pool, toDecimal, toUnits } from 'coffer-sdk'
-import { maxDeposit } from './limits.ts'
 import { type Change, credited, factorAfter, greatest, isOnItsWay, least, positionIn } from './position.ts'
 import type { Schemas } from './types.ts'
 
@@ -20,7 +19,7 @@ export function transferTerms(account: Account, pool: Pool, action: 'add' | 'rep
 export function wouldSuspend(account: Account, pool: Pool, amount: string): boolean {
   // With these two codes, only the fee is unknown.
   const blocked = !['', 'HALTED', 'PRICE_STALE'].includes((account.loan?.deposit ?? positionIn(account, pool.id)?.topUp)?.blocked ?? '')
-  return blocked || pool.paused || pool.frozen || Number(amount) > Number(maxDeposit(pool) ?? amount)
+  return blocked || pool.paused || pool.frozen || Number(amount) > Number(pool.maxDeposit ?? amount)
 }
 
 /**

@@ -6,7 +6,7 @@ import type { Schemas } from './types.ts'
 export type Summary = Schemas['Summary']
 type Balance = Summary['balances'][number]
 
-/** Nodes of earlier releases have no summary, but list liquidations among the activities. */
+/** The activities show recent liquidations even while the summary cannot be read. */
 export const wasLiquidated = (activities: Schemas['Activity'][], summary?: Summary) =>
   [...activities, ...(summary?.sales ?? [])].some(entry => entry.kind === 'liquidated')
 

@@ -101,7 +101,14 @@ const refusals: Record<string, string> = {
   NO_ANSWER: 'The nodes are not responding.',
   NO_KEYS: 'The members are generating the cluster’s keys. This takes a few minutes.',
   NO_LEADER: 'The members are electing a leader. Try again in a moment.',
+  UNAVAILABLE: 'The node is temporarily unavailable. Try again later.',
+  FAR_NONCE:
+    'An earlier signed request blocks this account’s payments in this browser. Wait a day until it has expired, check with another ' +
+    'operator that it was not paid, and then remove “coffer.payments” from this site’s local storage.',
 }
+
+/** The codes with several causes, which only the node's own sentence tells apart. */
+const ambiguous = ['BAD_SIGNATURE', 'UNAVAILABLE']
 
 /** The explanation of a code, followed by the node's sentence about the limit that applies, if it sent one. */
 export function refusal(code: string, accepted?: string): string {
@@ -118,7 +125,7 @@ export function rejection({ command: { action }, preview: { code, accepted, deta
 /** Describes a failed call to the user. */
 export function failure(error: unknown): string {
   if (error instanceof CofferError && error.node)
-    return ((error.code === 'BAD_SIGNATURE' || !refusals[error.code]) && fromNode(error.message)) || refusal(error.code)
+    return ((ambiguous.includes(error.code) || !refusals[error.code]) && fromNode(error.message)) || refusal(error.code)
   // A parser's error quotes its input, which may come from a node.
   if (error instanceof SyntaxError) return fromNode(error.message) || refusal('INVALID_ANSWER')
   if (error instanceof Error) {

@@ -1,6 +1,6 @@
 <script lang="ts">
-import { health, mostLoan, type Pool, read, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
-import { live, net, pools } from '../lib/cluster.svelte.ts'
+import { health, mostLoan, type Pool, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
+import { net, pools } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
 import { liveDepth } from '../lib/finality.svelte.ts'
 import { amount, coins, editable, exact, misread, mistyped, price, ticker, typed, usd } from '../lib/format.ts'
@@ -46,12 +46,8 @@ const depth = liveDepth()
 const payee = livePayee(() => ({ text: to, asset: assetOf(take), amount: take && typed(form.want, take) }))
 const refundee = livePayee(() => ({ text: back, asset: assetOf(give), whole: true }))
 
-const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
-/** The automatic return exists from protocol version 3 on. */
-const mayReturn = $derived((rules.value ?? 0) >= 3)
-/** From protocol version 5 on, a loan needs no wallet. */
-const unsigned = $derived(!wallet.current && (rules.value ?? 0) >= 5)
-const returning = $derived(unsigned || (mayReturn && form.autoReturn))
+const unsigned = $derived(!wallet.current)
+const returning = $derived(unsigned || form.autoReturn)
 
 /** Converts an amount to another coin with two significant digits, such as 0.5 BTC to 170 SOL. */
 function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): string {
@@ -124,7 +120,7 @@ function slide(e: Event & { currentTarget: HTMLInputElement }) {
 }
 
 const ask = $derived(
-  give && take && f && !f.problem && payee.address && refundee.address && (wallet.current || unsigned) && rules.value !== undefined
+  give && take && f && !f.problem && payee.address && refundee.address
     ? ({
         action: 'Open loan',
         signer: wallet.current?.signer ?? '',
@@ -153,8 +149,7 @@ const why = $derived.by(() => {
   if (f?.over) return f.illiquid ? 'Borrow less, or choose another asset.' : 'Borrow less, or add collateral.'
   if (!payee.address) return `${payee.problem ? 'Correct' : 'Enter'} the address that receives the loan.`
   if (!refundee.address) return `${refundee.problem ? 'Correct' : 'Enter'} the collateral return address.`
-  if (rejection) return 'This loan would be rejected, for the reason shown above.'
-  return ask ? '' : 'Waiting for a node to respond.'
+  return rejection ? 'This loan would be rejected, for the reason shown above.' : ''
 })
 
 /** The index of the first address that has not been entered. On a phone its field is out of view, so the main button leads there. */
@@ -324,15 +319,13 @@ function next() {
               payee={refundee}
               note="Do not use an exchange’s address."
             />
-            {#if mayReturn}
-              <m.RepaymentOptions
-                symbol={ticker(give)}
-                {unsigned}
-                invoice={payee.feeOnTop}
-                bind:autoReturn={form.autoReturn}
-                bind:returnOverpayment={form.returnOverpayment}
-              />
-            {/if}
+            <m.RepaymentOptions
+              symbol={ticker(give)}
+              {unsigned}
+              invoice={payee.feeOnTop}
+              bind:autoReturn={form.autoReturn}
+              bind:returnOverpayment={form.returnOverpayment}
+            />
           {/await}
         </div>
         <aside class="part" aria-label="Loan overview">
@@ -352,7 +345,7 @@ function next() {
               {f.sold && take.stable ? `· Liquidation price ${price(f.sold.price, 'up')}` : ''}
             </p>
           {/if}
-          {#if blank >= 0 && !f.problem && !f.over && (wallet.current || unsigned)}
+          {#if blank >= 0 && !f.problem && !f.over}
             <button type="button" class="main large" onclick={() => addressFields?.querySelectorAll('input')[blank]?.focus()}>
               Enter your {ticker(blank === 0 ? take : give)} address
             </button>

@@ -8,6 +8,7 @@ import { internalPurpose, outflowName } from '../lib/outflow-kind.ts'
 import { unsignedOn } from '../lib/standstill.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
+import { rateNotice } from '../lib/upgrade.ts'
 import { chainName, count, fromNode, plain, which } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Floats from '../parts/Floats.svelte'
@@ -67,7 +68,7 @@ const rows = $derived(
       // If the page knows fewer nodes than there are members, it relies on the others' reports for the rest.
       const up = node ? !node.silent : asked >= (best?.n ?? 0) ? false : m.present
       const since = node?.silent || (m.lastHeard ? Date.parse(m.lastHeard) : 0)
-      const release = node?.status?.version || best?.rules?.programs?.find(p => p.name === m.name)?.release
+      const release = node?.status?.version || best?.rules.programs.find(p => p.name === m.name)?.release
       return { m, node, up, since, release, status: node?.status }
     }),
 )
@@ -78,6 +79,7 @@ const halted = $derived((best?.custody ?? []).filter(x => x.halted))
 const open = $derived(Object.values(best?.openOutflows ?? {}).reduce((a, b) => a + b, 0))
 const sessions = $derived([...new Map(answering.flatMap(n => n.sessions).map(s => [s.session, s])).values()])
 
+const notice = $derived(best ? rateNotice(best.rules) : '')
 const votes = live(['cluster'], c => read(c, '/v1/votes'))
 const payouts = live(['cluster', 'sessions'], async c => {
   const { outflows } = await read(c, '/v1/outflows', { limit: 10 })
@@ -263,6 +265,9 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       <h2>Votes</h2>
       <small>Operators vote from the command line</small>
     </header>
+    {#if notice}
+      <p>{notice}</p>
+    {/if}
     <Fresh of={votes}>
       {#snippet children(v)}
         {#each v.proposals as b (b.hash)}

@@ -55,7 +55,7 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const all = [...(list.local ?? []), ...list.activities]
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
-// Nodes of earlier releases have no summary, and the loan must stay manageable without it.
+// A node may fail to read its history, and the loan must stay manageable without the summary.
 const summaryReading = live([`account:${id}`], c => readSummary(c, id))
 const summary = $derived(summaryReading.failed ? undefined : summaryReading.value)
 const remembered = $derived(receipt !== undefined && isRemembered(receipt))

@@ -120,11 +120,6 @@ const operations = { supply: 'Supplying', withdraw: 'Withdrawing', borrow: 'Borr
           </header>
           {#if pool.rateModel}
             <RateCurve {pool} model={pool.rateModel} />
-          {:else}
-            <p>
-              The borrow APR is {percent(pool.borrowRate, 'up')} now, and rises to {percent(pool.clearingRate, 'up')} at 100% utilization.
-              This node runs an older release that does not report the whole curve.
-            </p>
           {/if}
         </section>
         <RateHistory {pool} />

@@ -1,6 +1,6 @@
 <script lang="ts">
 // The coins of the Bitcoin pool that custodians hold. Their addresses are not shown, so that nobody pays them.
-import { type Coffer, read } from 'coffer-sdk'
+import { read } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { stateOfCoin } from '../lib/custodians.ts'
 import { explorerUrl } from '../lib/explorer.ts'
@@ -12,13 +12,7 @@ const bitcoin = { symbol: 'BTC', decimals: 8 }
 /** The cursors of the pages that lead to the current one, and its own. */
 const cursors = $state([''])
 
-async function readPage(c: Coffer) {
-  // Nodes of earlier releases lack the route.
-  if ((await read(c, '/v1/cluster')).ledgerVersion < 6) return undefined
-  return read(c, '/v1/custodians', { cursor: cursors.at(-1) ?? '', limit: 20 })
-}
-
-const page = live(['markets'], readPage)
+const page = live(['markets'], c => read(c, '/v1/custodians', { cursor: cursors.at(-1) ?? '', limit: 20 }))
 
 function turn(next?: string) {
   if (next) cursors.push(next)
@@ -32,7 +26,7 @@ function turn(next?: string) {
     <h2>Custodians</h2>
     <Fresh of={page}>
       {#snippet children(v)}
-        {#if v?.count}
+        {#if v.count}
           <p>
             {count(v.count, 'custodian')} must return {coins(v.owed, bitcoin, 'up')} when the pool needs it. They hold it under their own
             keys, against collateral, so it counts as lent out.
@@ -70,10 +64,10 @@ function turn(next?: string) {
         {:else}
           <p>No custodian holds a coin. Anybody with enough collateral can become one, with <code>coffer custodian</code>.</p>
         {/if}
-        {#if v?.next || cursors.length > 1}
+        {#if v.next || cursors.length > 1}
           <p class="does">
             <button type="button" disabled={cursors.length === 1} onclick={() => turn()}>Previous</button>
-            <button type="button" disabled={!v?.next || v.next === cursors.at(-1)} onclick={() => turn(v?.next)}>Next</button>
+            <button type="button" disabled={!v.next || v.next === cursors.at(-1)} onclick={() => turn(v.next)}>Next</button>
           </p>
         {/if}
       {/snippet}

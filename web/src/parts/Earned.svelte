@@ -4,7 +4,7 @@ import { earningsOf } from '../lib/earnings.ts'
 import { coins } from '../lib/format.ts'
 import type { Schemas } from '../lib/types.ts'
 
-/** Without a summary, as from nodes of earlier releases, only the estimate is shown. */
+/** Without a summary, only the estimate is shown. */
 const { summary, position }: { summary: Schemas['Summary'] | undefined; position: Schemas['Position'] } = $props()
 const { earned, lost, monthly } = $derived(earningsOf(position, summary))
 </script>

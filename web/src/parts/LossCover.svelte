@@ -32,16 +32,12 @@ const bonds = live(['markets'], c => read(c, '/v1/bonds'))
           {#if v.external.length > 0}
             The theft cover is <strong>{bps(v.theftCoverBps, 'down')}</strong> of deposits.
             {#if !v.insured && Math.min(v.theftCoverBps, v.coverLimitBps ?? 0) >= 10_000}
-              Deposits are <strong>not insured</strong>, because
-              {v.bondWatch ? 'too few guardians are watching' : 'the cover limit is effective only from protocol version 4 on'}.
+              Deposits are <strong>not insured</strong>, because too few guardians are watching.
             {:else if !v.insured}
               Deposits are <strong>not insured</strong>, because the cluster does not keep it at 100% or more.
             {/if}
           {:else}
             Deposits are <strong>not insured</strong>, because no operator has locked an external bond.
-          {/if}
-          {#if v.guardians.length > 0 && !v.bondWatch}
-            Whether the guardians are watching is unknown before protocol version 5.
           {/if}
           {#if v.coverRoomValue !== undefined}
             There is room for {usd(v.coverRoomValue)} of new supply.

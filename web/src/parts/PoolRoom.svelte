@@ -2,13 +2,13 @@
 // What a depositor must know about a pool before sending: how much room it has left, and whether it has a deficit.
 import { pools } from '../lib/cluster.svelte.ts'
 import { editable, exact } from '../lib/format.ts'
-import { deficit, maxDeposit } from '../lib/limits.ts'
+import { deficit } from '../lib/limits.ts'
 
 const { id, amount }: { id: string; amount: string | undefined } = $props()
 
 const all = pools()
 const pool = $derived(all.value?.find(p => p.id === id))
-const room = $derived(pool && maxDeposit(pool))
+const room = $derived(pool?.maxDeposit)
 </script>
 
 {#if deficit(pool)}

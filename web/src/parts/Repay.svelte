@@ -29,7 +29,6 @@ const inPart = $derived(form.inPart)
 
 const escrow = $derived(account.escrow !== undefined)
 const position = $derived(positionIn(account, pool.id))
-/** Nodes of earlier releases give no quote. */
 const quote = $derived(position?.repayment)
 const full = $derived(position?.fullRepay ?? '0')
 const { fee, minimum } = $derived(transferTerms(account, pool, 'repay'))
@@ -39,13 +38,12 @@ const amount = $derived(inPart ? (tooMuch ? undefined : part) : full)
 const wait = liveWait()
 const pending = $derived(pendingChanges(account, activities, pools, wait).before(pool))
 const note = $derived.by(() => {
+  if (!quote) return ''
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
   const interest = escrow
     ? 'The full amount includes at least an extra day’s interest, because even the smallest remaining debt keeps all of your bitcoin locked.'
-    : quote
-      ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
-      : 'The full amount includes interest for the next hour.'
+    : `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
     : account.loan?.receipt

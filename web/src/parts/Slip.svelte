@@ -47,7 +47,7 @@ const {
   pool: string
   purpose: 'supply' | 'repay'
   amount?: string | undefined
-  /** The node's figures for the amount. Nodes of earlier releases give none. */
+  /** The node's figures for the amount. */
   quote?: Schemas['DepositQuote'] | undefined
   label?: string
   least?: string | undefined
