@@ -260,9 +260,8 @@ func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
 	var pruned atomic.Bool
 	n := b.notifier()
 	n.followLoans(ctx, "a", b.serveHiding(&pruned), func() {
-		if pruned.Swap(true) {
-			cancel()
-		}
+		pruned.Store(true)
+		time.AfterFunc(200*time.Millisecond, cancel) // The list does not change again, and many lookups follow.
 	})
 	if got := n.tracker.watched("a"); !slices.Equal(got, []string{id}) {
 		t.Errorf("watching %v, want %s", got, id)
