@@ -7,6 +7,7 @@
 // records the logs of a new version. coverage_test.go lists what the logs of each version
 // must exercise. TestSameResultsAsRelease compares the ledger with that of the last release on
 // the log entries of today's tests, and TestVersionChecksAreNoticed measures what that catches.
+// TestRecordedStatesMigrate migrates the states of the logs to the newest version.
 package recorded
 
 import (
