@@ -10,7 +10,7 @@ import (
 )
 
 // This file computes how much a user has to send to a deposit address so that a given amount is
-// credited. It only reads the state, and it models the deposits of every protocol version.
+// credited. It only reads the state.
 
 const (
 	// quoteSeconds is how long the user has to send a quoted amount.
@@ -82,7 +82,6 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 		now.least, now.eachAlone = now.least.Max(fixed.New(s.Params.MinCoinOn(a.Chain))), true
 		return now, now, OK
 	}
-	now.eachAlone = s.Version < 3 && !a.IsNative()
 	cost, code := payoutsOf(s).ExpectedSweepCost(a, at)
 	if code == OK { // An earlier sweep may use up the gas that the address holds.
 		cost, code = payoutsOf(s).SweepCostOf(a, Sender{Received: s.SenderOn(a.Chain, at).Received}, cost.Gas, cost.FundingGas)
@@ -92,9 +91,6 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 	}
 	if code != OK {
 		return now, now, code
-	}
-	if s.Version < 3 {
-		cost.Charge = fixed.Int{}
 	}
 	headroom := fixed.New(feeHeadroom)
 	now.fee = c.Add(cost.Stays, cost.Charge)
@@ -131,7 +127,7 @@ func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sig
 	sweeps := map[uint64]int{}
 	var retired []Inflow
 	for _, in := range s.Incoming(id) {
-		if in.Asset != a.ID || in.Purpose != purpose || in.Doubtful || s.Version < 3 && in.Reverts > 0 {
+		if in.Asset != a.ID || in.Purpose != purpose || in.Doubtful {
 			continue
 		}
 		if s.RetiredAt(a.Chain, in.Address) && (in.State == InflowWaiting || IsUTXO(a.Chain)) {
@@ -317,7 +313,7 @@ func (s *State) QuoteRepayment(id AccountID, pool string, sighted []Sighted) Dep
 		}
 	}
 	var elsewhere pendingDeposits
-	if s.Version >= 3 && !s.Pools.at(pool).Param.SameAsset { // Deposits to the supply address repay too.
+	if !s.Pools.at(pool).Param.SameAsset { // Deposits to the supply address repay too.
 		at, _ := s.AddressOf(id, a.Chain, PurposeSupply)
 		now, worst, _ := s.depositTermsAt(a, at.Address, PurposeRepay)
 		elsewhere = s.pendingDeposits(id, a, PurposeSupply, sighted)
@@ -348,10 +344,7 @@ func (s *State) withMostInterest(pool string, debt fixed.Int, chain string) fixe
 func (s *State) QuoteLoanCollateral(id AccountID, sighted []Sighted) DepositQuote {
 	v, l := s.synced(id), s.Loans.at(id)
 	p := v.Pools.at(l.CollateralPool)
-	goal := depositGoal{net: s.LoanMissing(id)}
-	if s.Version >= 3 { // Fees count towards the signed collateral.
-		goal = depositGoal{gross: goal.net}
-	}
+	goal := depositGoal{gross: s.LoanMissing(id)} // Fees count towards the signed collateral.
 	goalNow := goal
 	collateral, debt := lendingOf(v).EmptyLeg(l.CollateralPool, lending.Cautious), lendingOf(v).EmptyLeg(l.Pool, lending.Cautious)
 	var c fixed.Calc

@@ -1,7 +1,6 @@
 package ledger_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -21,31 +20,29 @@ type quoteTrial struct {
 	asset, other string
 }
 
-// forEveryAsset runs a scenario for every asset of the catalog, under rules 2 and the newest rules.
+// forEveryAsset runs a scenario for every asset of the catalog.
 func forEveryAsset(t *testing.T, runs int, scenario func(quoteTrial)) {
 	t.Helper()
 	assets := newWholeWorld(rand.New(rand.NewPCG(0, 0)), NewestRules, wholeCoverage{}).catalog.Pools
-	for _, version := range []uint64{2, NewestRules} {
-		for i, pool := range assets {
-			t.Run(fmt.Sprintf("rules %d/%s", version, pool.Asset), func(t *testing.T) {
-				for run := range uint64(runs) {
-					seed := firstWholeSeed() + run
-					rng := rand.New(rand.NewPCG(seed, version<<8+uint64(i)))
-					other := assets[(i+1+rng.IntN(len(assets)-1))%len(assets)]
-					q := newQuoteTrial(rng, version, pool.Asset, other.Asset)
-					if failure := q.run(scenario); failure != nil {
-						t.Fatalf("seed %d: %v\n%s", seed, failure, strings.Join(q.trace[max(len(q.trace)-60, 0):], "\n"))
-					}
+	for i, pool := range assets {
+		t.Run(pool.Asset, func(t *testing.T) {
+			for run := range uint64(runs) {
+				seed := firstWholeSeed() + run
+				rng := rand.New(rand.NewPCG(seed, NewestRules<<8+uint64(i)))
+				other := assets[(i+1+rng.IntN(len(assets)-1))%len(assets)]
+				q := newQuoteTrial(rng, pool.Asset, other.Asset)
+				if failure := q.run(scenario); failure != nil {
+					t.Fatalf("seed %d: %v\n%s", seed, failure, strings.Join(q.trace[max(len(q.trace)-60, 0):], "\n"))
 				}
-			})
-		}
+			}
+		})
 	}
 }
 
-func newQuoteTrial(rng *rand.Rand, version uint64, asset, other string) quoteTrial {
+func newQuoteTrial(rng *rand.Rand, asset, other string) quoteTrial {
 	for {
 		// A token's transfer fee is not known in advance, so no quote covers it.
-		if w := newWholeWorld(rng, version, wholeCoverage{}); Has(&w.s.Pools, asset) && Has(&w.s.Pools, other) && !w.tokenFee {
+		if w := newWholeWorld(rng, NewestRules, wholeCoverage{}); Has(&w.s.Pools, asset) && Has(&w.s.Pools, other) && !w.tokenFee {
 			return quoteTrial{w, asset, other}
 		}
 	}
@@ -192,9 +189,9 @@ func TestQuotedRepaymentEndsTheDebtInEveryAsset(t *testing.T) {
 			to, _ := q.s.AddressOf(u.id, At(&q.s.Pools, q.asset).Chain, PurposeRepay)
 			q.transfer(to, q.asset, owed)
 			q.finish()
-		} else if q.oneIn(2) { // Half of the debt goes to the wrong address, where it repays from rules version 3 on.
+		} else if q.oneIn(2) { // Half of the debt goes to the wrong address, where it repays.
 			q.supply(u.id, q.asset, Must(fixed.DivFloor(owed, fixed.New(2))))
-			repays := q.s.Version >= 3 && !At(&q.s.Pools, q.asset).Param.SameAsset
+			repays := !At(&q.s.Pools, q.asset).Param.SameAsset
 			if quote := q.s.QuoteRepayment(u.id, q.asset, nil); repays && quote.Minimum.Less(quote.Send) && !quote.Send.Less(owed) {
 				q.fail("a deposit to the supply address is ignored", "%+v", quote)
 			}
@@ -300,5 +297,5 @@ func TestLimitsAreTheMostThatIsAcceptedInEveryAsset(t *testing.T) {
 	})
 }
 
-// quoteRuns is the number of runs for each asset and rules version.
+// quoteRuns is the number of runs for each asset.
 const quoteRuns = 3

@@ -83,7 +83,7 @@ func (s *State) WhyNoEscrow(r Request, code Code) string {
 	switch {
 	case rejected != nil && rejected.Code == code:
 		return rejected.Why
-	case rejected == nil && code == NoLiquidity && s.Has(FixedRates):
+	case rejected == nil && code == NoLiquidity:
 		opt := s.Pools.at(r.Pool).Param.Opt
 		return fmt.Sprintf("A fixed-rate loan is granted only if at most %d.%02d%% of the pool is lent afterwards. Borrow less, or try again later.", opt/100, opt%100)
 	case rejected == nil && (code == HealthFactor || code == MaxLTV || code == NoCollateral):
