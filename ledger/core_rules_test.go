@@ -213,11 +213,15 @@ func TestRulesChangeWhilePaying(t *testing.T) {
 				c.All(KindInflow, deposit)
 				c.Mine(Ethereum, 12)
 				c.Tick(1000)
+				want := from
+				if to == NewestRules && c.State.NeedsMigration() {
+					want = to
+				}
 				if code := c.Decide(c.RulesChange(to, false)); code != OK {
 					t.Fatalf("decision: %s", code)
 				}
-				if open := len(c.Payments()); open != 3 || c.State.Version != from {
-					t.Fatalf("%d payments are open under version %d, want 3 under %d", open, c.State.Version, from)
+				if open := len(c.Payments()); open != 3 || c.State.Version != want {
+					t.Fatalf("%d payments are open under version %d, want 3 under %d", open, c.State.Version, want)
 				}
 				c.Tick(6_000)
 				if c.State.Version != to || c.State.Needs() != to {

@@ -119,8 +119,9 @@ func TestQuorumCancelsAPassedProposal(t *testing.T) {
 func TestCancellingKeepsCompletedSteps(t *testing.T) {
 	c, cut := votingCluster(t, 4), SetProposal("btc", "lt", "4500")
 	c.Carried(cut)
+	twoSteps := c.State.Millis + c.State.Params.SetSeconds*1000 + 6*voteDay
 	c.VoteRules(LatestRules())
-	c.Tick(6 * voteDay)
+	c.Tick(twoSteps - c.State.Millis)
 	voteAgainst(c, cut, 0, 1)
 	c.Restart()
 	voteAgainst(c, cut, 3)

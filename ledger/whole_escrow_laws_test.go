@@ -183,7 +183,7 @@ func (w *wholeWorld) watchEscrows() func(Result) {
 		return func(Result) {}
 	}
 	var before *State
-	if w.s.Collections.Len() > 0 || w.s.NewRules != nil {
+	if w.s.Collections.Len() > 0 || w.s.NewRules != nil || w.s.NeedsMigration() {
 		before = w.s.View()
 	}
 	version := w.s.Version

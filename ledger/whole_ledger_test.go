@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/series"
+	. "github.com/coffer-network/coffer/ledger"
 )
 
 var (
@@ -91,6 +92,18 @@ func TestWholeLedger(t *testing.T) {
 	if names := missing(); len(names) > 0 && !t.Failed() {
 		t.Errorf("these never succeeded in %d runs; add an operation to wholeTopics that draws them: %s", runs, strings.Join(names, ", "))
 	}
+}
+
+// TestWholeLedgerMigrates makes runs that migrate from each old version in turn, with payments in flight on every chain.
+func TestWholeLedgerMigrates(t *testing.T) {
+	t.Parallel()
+	play := func(r wholeRun, reached wholeCoverage) ([]string, wholeFailure) {
+		r.migratesFrom, r.quick = FirstRules+r.seed%(NewestRules-2), true
+		r.seed = r.seed*7 + r.seed/5 // Otherwise a version would always meet the same features.
+		return r.play(reached)
+	}
+	goals := []string{migratedWhilePaying(Bitcoin), migratedWhilePaying(Ethereum), migratedWhilePaying(Solana), migratedWhilePaying(ICP)}
+	playUntil(t, play, 0, series.Of[uint64](5, 40), mostWholeRuns, series.Of(nil, goals))
 }
 
 // TestWholeLedgerFindsKnownDefects proves the reach of the generator. Rules version 2 keeps three

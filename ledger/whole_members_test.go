@@ -469,15 +469,51 @@ func (w *wholeWorld) decideRules(to uint64, off bool) {
 	w.execute("rules decision", Marshal(Command{Rules: &d}))
 }
 
-// changeRules decides on any newer rules, or calls off those that wait.
+// changeRules decides on any newer rules, or calls off those that wait. A migration may replace them instead.
 func (w *wholeWorld) changeRules() {
 	switch s := w.s; {
+	case s.NewRules != nil && s.NeedsMigration() && w.oneIn(4):
+		w.migrate()
 	case s.NewRules != nil:
 		w.decideRules(s.NewRules.To, true)
 	case s.Version < NewestRules:
-		w.decideRules(s.Version+1+w.rng.Uint64N(NewestRules-s.Version), false)
+		if to := s.Version + 1 + w.rng.Uint64N(NewestRules-s.Version); to == NewestRules && s.NeedsMigration() {
+			w.migrate()
+		} else {
+			w.decideRules(to, false)
+		}
 	}
 }
+
+// migrate has payouts and sweeps planned under the old version, has some of them replaced or mined, and then migrates.
+func (w *wholeWorld) migrate() {
+	if !w.s.NeedsMigration() {
+		return
+	}
+	for range 4 {
+		w.withdraw()
+		w.depositPlainly()
+	}
+	for range 2 { // A payment may need an estimate first.
+		w.reportRecent()
+		w.pass(1_000)
+		w.estimate()
+	}
+	for range w.rng.IntN(4) {
+		onPayment(pickOne(w, (*wholeWorld).mine, (*wholeWorld).leaveUnmined, (*wholeWorld).cancelPayment))(w)
+	}
+	if err := w.s.TryMigration(); err != nil {
+		w.fail("the trial of a migration fails", "%v", err)
+	}
+	open := w.payments()
+	if w.decideRules(NewestRules, false); w.s.Version == NewestRules {
+		for _, b := range open {
+			w.reached[migratedWhilePaying(b.Chain)] = true
+		}
+	}
+}
+
+func migratedWhilePaying(chain string) string { return "a migration with an open payment on " + chain }
 
 // Key rotation and disaster recovery.
 

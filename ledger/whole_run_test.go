@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -117,6 +118,9 @@ type wholeRun struct {
 	// defects that it reaches.
 	frozenRules uint64
 
+	// migratesFrom, if it is set, is the run's initial version, from which it migrates at a random step.
+	migratesFrom uint64
+
 	extra []wholeOperation // operations beside those that the run draws
 }
 
@@ -141,7 +145,7 @@ func (r wholeRun) mayReach(goal string) bool {
 func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFailure) {
 	source := func(stream int) *rand.Rand { return rand.New(rand.NewPCG(r.seed, uint64(stream))) }
 	rng := source(0)
-	version := drawRules(rng)
+	version := cmp.Or(r.migratesFrom, drawRules(rng))
 	check := (*wholeWorld).checkState
 	if r.quick {
 		check = (*wholeWorld).checkInvariants
@@ -162,12 +166,13 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	}()
 
 	operations, pace := append(w.drawOperations(), r.extra...), pickOne(w, 2, 3, 6)
-	if r.frozenRules == 0 && version < NewestRules {
+	if r.frozenRules == 0 && r.migratesFrom == 0 && version < NewestRules {
 		operations = append(operations, (*wholeWorld).changeRules, (*wholeWorld).changeRules)
 	}
 	if r.hasCustodians() {
 		operations = append(operations, wholeCustodianTopic...)
 	}
+	migration := 1 + source(wholeSteps+2).IntN(wholeSteps)
 	w.start()
 	for step := 1; step <= wholeSteps; step++ {
 		if slices.Contains(r.skipped, step) {
@@ -177,7 +182,9 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 		w.note("step %d", step)
 		height, progresses := w.s.Height, w.oneIn(pace)
 		w.careful = w.oneIn(3)
-		pickOne(w, operations...)(w)
+		if pickOne(w, operations...)(w); r.migratesFrom != 0 && step == migration {
+			w.migrate()
+		}
 		if w.oneIn(5) {
 			w.liftSomething()
 		}

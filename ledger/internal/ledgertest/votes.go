@@ -64,6 +64,9 @@ func (c *Cluster) VoteRules(version uint64) {
 	if code := c.Decide(c.RulesChange(version, false)); code != ledger.OK {
 		c.T.Fatalf("vote for rules version %d: %s", version, code)
 	}
+	if c.State.Version == version { // A migration does not wait.
+		return
+	}
 	c.Tick(c.State.NewRules.Due - c.State.Millis - 1)
 	for i, due := 0, c.State.NewRules.Due; c.State.Version < version; i++ {
 		c.Say(i, ledger.KindClock, ledger.Clock{Millis: due})
