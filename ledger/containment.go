@@ -2,12 +2,10 @@ package ledger
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
-	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // fullCheckMillis is the minimum time between two runs of Check after a panic. Check takes seconds
@@ -229,45 +227,4 @@ func (x *execution) containedTask(name string, f func(*execution)) {
 
 func succeeds(f func(*execution)) func(*execution) Code {
 	return func(x *execution) Code { f(x); return OK }
-}
-
-// FinalBreaks reports whether the final fact of a sweep would halt all payouts under the rules
-// in force. Protocol version 2 cannot split a fee over some sets of tiny deposits. A node keeps
-// such a fact back until version 3 is in force, so that only those deposits wait.
-func (s *State) FinalBreaks(f FinalFact) bool {
-	b, a, ok := payoutsOf(s).BatchOf(f.Batch, f.Body)
-	if s.Version != 2 || !ok || f.Outcome != OutcomePaid || s.Outflows.at(b.Outflows[0]).Kind != OutflowSweep {
-		return false
-	}
-	x := &execution{s: s.View()}
-	return x.guarded(succeeds(func(x *execution) { x.payouts().SettleBatch(b, a, f) }), func() {}) == Broken
-}
-
-// shieldRefused is how many destinations may have refused an account's payouts within a
-// day before nodes stop its payout requests under protocol versions 1 and 2. An account of
-// that size takes 13 kB.
-const shieldRefused = 256
-
-// Shield returns the reason why a node should keep a request out of the log although protocol version 1 or
-// 2 would apply it, or "". It is advice to the node, not a rule: the ledger applies such a request if
-// another node submits it.
-func (s *State) Shield(r Request) string {
-	if s.Version >= 3 || r.Command == nil {
-		return ""
-	}
-	a := s.Accounts.at(r.account)
-	switch {
-	case r.pays() && len(a.Refused) >= shieldRefused && s.Millis-a.Refused[len(a.Refused)-shieldRefused].Millis < payouts.RefusedDestinationMillis:
-		return "too many destinations rejected a payout from this account within a day: try again tomorrow"
-	case r.Action == address.ActionLiquidate && isIdle(a) && s.Loans.has(a.ID):
-		return "the account of a simple loan cannot liquidate before it has received a deposit"
-	case r.Action == address.ActionLockBond || r.Action == address.ActionReleaseBond:
-		id := s.BondID(r.Member, r.Pool)
-		b, held := s.Bonds.get(id)
-		ends := held && (r.Action == address.ActionReleaseBond || b.Owner != r.account)
-		if ends && slices.ContainsFunc(s.Accounts.at(id).Positions, func(at Position) bool { return at.Pool != r.Pool && !at.Supply.IsZero() }) {
-			return "this bond has received a deposit of another asset, and cannot be replaced or released before protocol version 3"
-		}
-	}
-	return ""
 }

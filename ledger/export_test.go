@@ -47,7 +47,6 @@ const (
 	MaxWallets                = maxWallets
 	PruneMillis               = pruneMillis
 	SegmentRecords            = segmentRecords
-	ShieldRefused             = shieldRefused
 	ShortMillis               = shortMillis
 	StoredResults             = storedResults
 )

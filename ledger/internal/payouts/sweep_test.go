@@ -29,9 +29,6 @@ func TestSweepFeeIsSplitOverTinyDeposits(t *testing.T) {
 	NeedsRules3(t)
 	c := OnFourChains(t)
 	id, final := tinySweep(&c)
-	if c.State.FinalBreaks(final) {
-		t.Error("nodes would keep the fact back")
-	}
 	c.Some(3, KindFinal, final)
 	if got := At(&c.State.Suspense, id+"/icp").Amount; got != Num("90001") || c.State.Panics.Count != 0 {
 		t.Errorf("%s credited of 100,001 less the fee; %d panics", got, c.State.Panics.Count)
@@ -43,9 +40,6 @@ func TestSweepFeeIsSplitOverTinyDeposits(t *testing.T) {
 func TestClusterHaltedByTinyDepositsRecovers(t *testing.T) {
 	c := OnFourChains(t, UnderRules(2))
 	id, final := tinySweep(&c)
-	if !c.State.FinalBreaks(final) {
-		t.Error("nodes would not keep the fact back")
-	}
 	unhalt := func() {
 		p := LiftProposal("", FlagHalt)
 		p.Halt = c.State.OutflowsHalt
