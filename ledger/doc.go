@@ -48,6 +48,7 @@
 //	root_schedule.go      when an extra state root is due
 //	rules.go              protocol versions
 //	conversion.go         converting the state to a newer version; rules3.go has the steps to version 3
+//	stablecoin_rates.go   the conversion to version 7
 //	snapshot.go           snapshots
 //	certified_state.go    the certified state that guardians keep
 //	replay.go             resuming execution from a snapshot

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -79,11 +78,6 @@ func (r Request) payment(kind OutflowKind) (payouts.Payment, Code) {
 		}
 	}
 	return p, OK
-}
-
-// RefusesPayee reports whether the rules in force refuse one of a request's payees.
-func (s *State) RefusesPayee(r Request) bool {
-	return r.refused || slices.ContainsFunc(r.Payees(), func(to address.CAIP10) bool { return payoutsOf(s).RefusedDestination(r.account, to) })
 }
 
 // forgetUnplanned notes a payout that was refunded, and if it was never planned, forgets the

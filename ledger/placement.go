@@ -15,9 +15,6 @@ import (
 // an ordinary loan with two differences: it earns a fee instead of costing interest while the coin stays unspent, and
 // it has a deadline afterward. Its payout, repayment, liquidation and losses are those of every loan.
 
-// Custodians is the feature of this file.
-const Custodians = core.Custodians
-
 // placedPool is the only pool that has custodians.
 const placedPool = core.BtcAsset
 

@@ -13,22 +13,11 @@ import (
 // Feature is a named change of the ledger's results, which applies from a protocol version on.
 type Feature = core.Feature
 
-// The features that callers outside the ledger ask for. internal/core/version.go lists all of them.
+// Features that this package and its tests name often. internal/core/version.go lists all of them.
 const (
-	Rekey          = core.Rekey          // key rotation
-	ICDelegation   = core.ICDelegation   // requests that are signed with a delegation of Internet Identity
-	Bundles        = core.Bundles        // periodic attestations that share a log entry
-	ScannedHeights = core.ScannedHeights // members report how far they have read each chain
-	SettleVote     = core.SettleVote     // the vote that deducts what guardians have paid
-	CapFloors      = core.CapFloors      // floors of the outflow caps, and no refund for waiting for a cap
-	CoverLimit     = core.CoverLimit     // the theft cover limit bounds every claim
-
-	SinglePayment = core.SinglePayment // attested conflicts, and the votes that record a lost history's payouts
-
-	MergedVotes    = core.MergedVotes    // proposals that differ only in their reason share a ballot
-	RevocableVotes = core.RevocableVotes // members can cancel a proposal that has passed
-
-	FROSTTests          = core.FROSTTests          // members test new Ed25519 shares with FROST
+	Rekey               = core.Rekey               // key rotation
+	ICDelegation        = core.ICDelegation        // requests that are signed with a delegation of Internet Identity
+	CoverLimit          = core.CoverLimit          // the theft cover limit bounds every claim
 	ApproximateBalances = core.ApproximateBalances // members may attest BalanceFact.Approximate
 )
 

@@ -12,9 +12,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// NetOutflowCaps is the feature by which reconciled deposits and repayments refill the outflow caps.
-const NetOutflowCaps = core.NetOutflowCaps
-
 // Solvency (spec: committee §5, lending §14 I6). Each minute the ledger names a
 // block of every chain, and members attest what addresses of ours hold there, of
 // every asset. What they count is their chains' word alone: no list of the ledger's

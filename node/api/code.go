@@ -181,7 +181,7 @@ var advice = map[ledger.Code]string{
 	noLeader:           "the cluster has no leader at the moment: try again at this node or another one, with the same signed message if you submitted one",
 	timeout:            "the call timed out: try again at this node or another one",
 	overloaded:         "there are too many requests: try again later",
-	unavailable:        "this node cannot read its history database at the moment: try another node. The ledger is not affected",
+	unavailable:        "this node cannot answer that at the moment: try another node. The ledger is not affected",
 	internal:           "this node had an internal error: its operator can find the cause in the log under the request ID",
 	unknownRequest:     "this node does not know the request: specify its account, or submit it again",
 	unknownInflow:      "this node has no record of an attested deposit with this ID: specify the account to include deposits that are not attested yet",

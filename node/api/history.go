@@ -175,7 +175,7 @@ func (s *server) historyRows(ctx context.Context, v view, in *historyInput, yiel
 
 func (s *server) noHistory(err error) error {
 	if errors.Is(err, history.ErrUnavailable) {
-		return s.problem(unavailable, "")
+		return s.rejection(unavailable, "this node cannot read its history database at the moment: try another node. The ledger is not affected")
 	}
 	return err
 }

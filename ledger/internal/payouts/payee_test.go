@@ -218,8 +218,6 @@ func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
 					switch {
 					case !slices.Contains(r.Payees(), lost):
 						t.Fatalf("%s: nodes do not see the payee %s", way, lost)
-					case (refused.Code == DestinationRefused) != w.State.RefusesPayee(r) && w.knows(asset, lost):
-						t.Fatalf("%s to %s: %s, but RefusesPayee is %v", way, lost, refused.Code, w.State.RefusesPayee(r))
 					case w.State.Version >= 3 && refused.Code != DestinationRefused:
 						t.Fatalf("%s to %s: %s", way, lost, refused.Code)
 					}
