@@ -548,7 +548,7 @@ export interface paths {
         put?: never;
         /**
          * Report that a guardian is watching
-         * @description The call waits until this node has applied the heartbeat. It also succeeds if the ledger already has a recent one. It requires protocol version 5.
+         * @description The call waits until this node has applied the heartbeat. It also succeeds if the ledger already has a recent one.
          */
         post: operations["post-guardian-heartbeat"];
         delete?: never;
@@ -1335,11 +1335,14 @@ export interface components {
             escrows?: components["schemas"]["AtRiskEscrow"][];
             /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
-            /** @description The value debt if the list is ordered by debt. Absent if it is ordered by account ID, as it always is before release 0.5.0. */
+            /** @description The value debt if the list is ordered by debt. Absent if it is ordered by account ID. */
             order?: string;
         };
         AtRiskAccount: {
-            /** @description Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize. */
+            /**
+             * @deprecated
+             * @description Always absent, because the ledger books bad debt by itself.
+             */
             badDebtValue?: string;
             /**
              * @description OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT.
@@ -1495,7 +1498,7 @@ export interface components {
              * @enum {string}
              */
             state: "open" | "first passed" | "waiting" | "stepping";
-            /** @description The votes that count. Absent before release 0.5.0. */
+            /** @description The votes that count. */
             tally?: components["schemas"]["Tally"];
             /** @description For a change of the guardians or members, the theft cover that would follow it. */
             theftCover?: components["schemas"]["CoverChange"];
@@ -1589,7 +1592,7 @@ export interface components {
              * @description The time from which the owner can release the bond. Absent while the member is on the committee.
              */
             opens?: string;
-            /** @description Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 4 not at all. */
+            /** @description Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral. */
             owes?: components["schemas"]["BondDebt"][];
             /** @description The ID of the account that locked the bond and receives what remains of it. */
             owner: string;
@@ -1617,7 +1620,7 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
-            /** @description When the guardians were last seen. Absent if there are none, and before protocol version 5, where it is unknown. */
+            /** @description When the guardians were last seen. Absent if there are none. */
             bondWatch?: components["schemas"]["GuardianWatch"];
             /** @description The bonds in the pools, at most one per member and pool. */
             bonds: components["schemas"]["Bond"][];
@@ -1646,11 +1649,11 @@ export interface components {
             guardianQuorum: number;
             /** @description The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available. */
             guardians: string[];
-            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. From version 5 on, the guardians must also be watching. Otherwise deposits are not insured against theft. */
+            /** @description True if both the theft cover and the cover limit are at least 100%, and the guardians are watching. Otherwise deposits are not insured against theft. */
             insured?: boolean;
             /**
              * Format: int64
-             * @description The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals. Before protocol version 4, it is in basis points of the funds in custody.
+             * @description The theft cover: the sum of the m smallest external bonds, in basis points of all supply and open withdrawals.
              */
             theftCoverBps: number;
         };
@@ -1661,7 +1664,7 @@ export interface components {
             capacity: string;
             /** @description The amount that can still be paid out within the window, in base units. */
             left: string;
-            /** @description Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on. */
+            /** @description Recent deposits and repayments that can leave in addition to left, in base units. */
             recentInflow?: string;
             /**
              * @description The period over which the capacity refills evenly.
@@ -1741,7 +1744,7 @@ export interface components {
             reached?: string;
             /**
              * Format: int64
-             * @description The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys, and from nodes of earlier releases.
+             * @description The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys.
              */
             spareSigners?: number;
             /** @description True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there. */
@@ -1753,7 +1756,7 @@ export interface components {
              * @description The priority fee. On Ethereum it is in wei.
              */
             tip?: number;
-            /** @description The network's name for people, such as Bitcoin, Base or Arbitrum One. Nodes of earlier releases omit it. */
+            /** @description The network's name for people, such as Bitcoin, Base or Arbitrum One. */
             title?: string;
             /** @description True if unlisted tokens can be returned on this network. */
             tokenReturns?: boolean;
@@ -1772,7 +1775,7 @@ export interface components {
         Claims: {
             /** @description The suspended amount that the account can claim, in base units. */
             amount: string;
-            /** @description The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. Under protocol version 5, the supply cap or the cover limit must have suspended it, and the pool must not be frozen. */
+            /** @description The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. */
             forLiquidations?: string;
             /** @description True if the amount protects the account's loan, and so cannot be claimed. It becomes collateral once its pool is not paused and has a reliable price. */
             pledged?: boolean;
@@ -1868,7 +1871,7 @@ export interface components {
             m: number;
             /**
              * Format: int64
-             * @description How far after the ledger time a request may expire, in seconds. Nodes of earlier releases omit this field.
+             * @description How far after the ledger time a request may expire, in seconds.
              */
             maxExpirySeconds?: number;
             /**
@@ -2064,7 +2067,7 @@ export interface components {
             books: string;
             /**
              * Format: date-time
-             * @description The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one, and from nodes before release 0.6.0.
+             * @description The start time of the reconciliation to which amount, leaving, books, mustHold and missing belong, whether or not it succeeded. Absent before the first one.
              */
             counted?: string;
             /**
@@ -2083,7 +2086,7 @@ export interface components {
             leaving: string;
             /** @description The shortfall of custody, in base units. */
             missing: string;
-            /** @description What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too. Absent from nodes before release 0.6.0. */
+            /** @description What amount had to reach for nothing to be missing, in base units: books less leaving, with the unattributed and unattested coins that custody had to hold too. */
             mustHold?: string;
             /** @description The balance of the vaults in excess of the ledger's records, in base units. It consists of unsolicited transfers and of floats that no vote has recorded yet. On Ethereum, custody must continue to hold it too. */
             unattributed: string;
@@ -2102,7 +2105,7 @@ export interface components {
             hash: string;
             proposal: components["schemas"]["Proposal"];
             /**
-             * @description How the proposal ended. From protocol version 5 on, members can cancel it, and a later proposal can supersede its steps.
+             * @description How the proposal ended. Members can cancel it, and a later proposal can supersede its steps.
              * @enum {string}
              */
             state: "done" | "refused" | "expired" | "withdrawn" | "vetoed" | "cancelled" | "superseded";
@@ -2196,7 +2199,7 @@ export interface components {
             feeReserve: string;
             /**
              * Format: int64
-             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4.
+             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, which only loans from before a protocol upgrade can.
              */
             fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
@@ -2245,7 +2248,7 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
-            /** @description True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed. */
+            /** @description True if the loan's payout was refunded, and the loan is therefore charged neither interest nor a fee. The ending repaid then means that nothing is owed. */
             unpaid?: boolean;
             /**
              * Format: date-time
@@ -2325,7 +2328,7 @@ export interface components {
             feeReserve: string;
             /**
              * Format: int64
-             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4.
+             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, which only loans from before a protocol upgrade can.
              */
             fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
@@ -2383,7 +2386,7 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
-            /** @description True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed. */
+            /** @description True if the loan's payout was refunded, and the loan is therefore charged neither interest nor a fee. The ending repaid then means that nothing is owed. */
             unpaid?: boolean;
             /**
              * Format: date-time
@@ -2403,10 +2406,10 @@ export interface components {
         EscrowPoolOffer: {
             /**
              * Format: int64
-             * @description The yearly simple interest of a loan that opens now, in basis points. Absent under protocol version 4, where loans pay the pool's variable rate.
+             * @description The yearly simple interest of a loan that opens now, in basis points.
              */
             fixedRateBps?: number;
-            /** @description The largest loan that the pool can pay now, in base units. From protocol version 5 on, it keeps the pool within its optimal utilization. Caps may allow less. */
+            /** @description The largest loan that the pool can pay now, in base units. It keeps the pool within its optimal utilization. Caps may allow less. */
             liquidity: string;
             /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
@@ -2430,7 +2433,7 @@ export interface components {
             feeReserve: string;
             /**
              * Format: int64
-             * @description The yearly simple interest, in basis points. Absent under protocol version 4, where the loan pays the pool's variable rate.
+             * @description The yearly simple interest, in basis points.
              */
             fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). */
@@ -2807,7 +2810,7 @@ export interface components {
             amount: string;
             /**
              * Format: int64
-             * @description The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum. Before protocol version 5, it is 0 after any change of the guardians.
+             * @description The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum.
              */
             blocks: number;
             /**
@@ -3597,7 +3600,7 @@ export interface components {
             pool: string;
             /** @description Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan. */
             receipt?: string;
-            /** @description True for a loan that was opened under protocol version 6 or later. The fee limit of each of its returns doubles with each day of waiting, up to half of the amount. */
+            /** @description True if the fee limit of each of the loan's returns doubles with each day of waiting, up to half of the amount. Only loans that were opened before the cluster adopted this rule lack it. */
             refundFeeGrows?: boolean;
             /** @description The maximum fee for returning the collateral, in base units of the collateral asset. */
             refundMaxFee: string;
@@ -3706,7 +3709,7 @@ export interface components {
             /** @description Misbehavior in signing that has been proven against the member since it joined. */
             blamed?: components["schemas"]["Blamed"];
             /**
-             * @description The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim. Nodes of earlier releases omit this field.
+             * @description The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim.
              * @enum {string}
              */
             connection?: "connected" | "preparing-keys" | "unreachable" | "different-genesis";
@@ -3721,7 +3724,7 @@ export interface components {
             lastHeard?: string;
             /** @description The display name. */
             name: string;
-            /** @description What keeps the member from signing. Absent if nothing does. A member that runs a release before 0.6.0 can only be found offline. */
+            /** @description What keeps the member from signing. Absent if nothing does. */
             obstacles?: components["schemas"]["Obstacle"][];
             /** @description The node's operator. */
             operator: string;
@@ -4445,7 +4448,7 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description The loss that has not been covered yet, in base units. From protocol version 4, bad debt is charged at once, so this is mainly a loss of custody. */
+            /** @description The loss that has not been covered yet, in base units. Bad debt is charged at once, so this is mainly a loss of custody. */
             deficit: string;
             /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
@@ -4497,7 +4500,7 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
-            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it. */
+            /** @description The parameters that determine the borrow APR from the utilization. */
             rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
@@ -4568,7 +4571,7 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description The loss that has not been covered yet, in base units. From protocol version 4, bad debt is charged at once, so this is mainly a loss of custody. */
+            /** @description The loss that has not been covered yet, in base units. Bad debt is charged at once, so this is mainly a loss of custody. */
             deficit: string;
             /** @description The expected fee for moving a deposit from a new address to the vault, in base units. It is deducted from the deposit. Absent without a current fee rate and prices. */
             depositFee?: string;
@@ -4620,7 +4623,7 @@ export interface components {
              * @description The number of payouts of this asset that have no planned transaction yet.
              */
             queuedPayouts: number;
-            /** @description The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it. */
+            /** @description The parameters that determine the borrow APR from the utilization. */
             rateModel?: components["schemas"]["RateModel"];
             /**
              * Format: int64
@@ -4754,7 +4757,7 @@ export interface components {
             symbol: string;
             /** @description What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset. */
             topUp?: components["schemas"]["TopUp"];
-            /** @description The part of supplied that a reorganization can still take back, in base units. From protocol version 6 on, it pays for no liquidation, and a payout that depends on it waits. */
+            /** @description The part of supplied that a reorganization can still take back, in base units. It pays for no liquidation, and a payout that depends on it waits. */
             unfinal?: string;
         };
         Preview: {
@@ -4980,7 +4983,7 @@ export interface components {
             asset?: string;
             /**
              * Format: int64
-             * @description For leave-hold and cancel, the batch number. From protocol version 4 on, leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow.
+             * @description For leave-hold and cancel, the batch number. leave-hold without a batch records that a history which was lost in a disaster paid the queued payout in outflow.
              */
             batch?: number;
             /**
@@ -5006,7 +5009,7 @@ export interface components {
              */
             height?: number;
             /**
-             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, debit, rekey and treasury require protocol version 4.
+             * @description set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury.
              * @enum {string}
              */
             kind: "set" | "stop" | "lift" | "socialise" | "resume" | "waive" | "settle" | "leave-hold" | "cancel" | "top-up" | "gas-float" | "btc-float" | "book" | "abandon" | "debit" | "admit" | "replace" | "evict" | "refresh" | "abort" | "rollback" | "rekey" | "chain" | "asset" | "treasury";
@@ -5027,6 +5030,20 @@ export interface components {
             text: string;
             /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. For debit, the transaction that made the payout. */
             txid?: string;
+        };
+        RateChange: {
+            /**
+             * Format: int64
+             * @description The borrow rate at full utilization today, in basis points.
+             */
+            fromBps: number;
+            /** @description The pool's ID. */
+            pool: string;
+            /**
+             * Format: int64
+             * @description The borrow rate at full utilization after the upgrade, in basis points.
+             */
+            toBps: number;
         };
         RateModel: {
             /**
@@ -5065,7 +5082,7 @@ export interface components {
             action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow" | "Take custody";
             /** @description The amount in base units, or max. */
             amount?: string;
-            /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
+            /** @description For Open loan, return the collateral to refundTo once the debt is repaid. */
             autoReturn?: boolean;
             /** @description For Liquidate, the CAIP-10 address to which the seized collateral is paid out. By default, it stays in the account. */
             autoWithdrawTo?: string;
@@ -5130,7 +5147,7 @@ export interface components {
             pool?: string;
             /** @description For Open loan, the collateral return address, in CAIP-10 form. For Open escrow, the Bitcoin address for the surplus of a liquidation. */
             refundTo?: string;
-            /** @description For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return. Requires protocol version 5. */
+            /** @description For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return. */
             salt?: string;
             /**
              * @description The signature scheme that the signer will use. With eip712, the response includes typedData.
@@ -5330,7 +5347,7 @@ export interface components {
              */
             retryAt?: string;
             /**
-             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: before protocol version 6, a payout was refunded and will not be repeated, so the owner must withdraw the funds.
+             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds. Only loans from before a protocol upgrade can have this state.
              * @enum {string}
              */
             state: "PENDING" | "CONFIRMING" | "WAITING" | "SENDING" | "COMPLETE" | "FAILED";
@@ -5408,7 +5425,7 @@ export interface components {
             generation: number;
             /**
              * Format: int64
-             * @description The number of open escrow loans under retired keys. Their coins cannot be moved. Before protocol version 5, Bitcoin stays unmoved until they have ended.
+             * @description The number of open escrow loans under retired keys. Their coins cannot be moved.
              */
             openEscrowLoans?: number;
             /** @description True once they have made their test signatures. No funds move before that. */
@@ -5442,12 +5459,19 @@ export interface components {
             /** @description A protocol version that has been approved but is not active yet. */
             decided?: components["schemas"]["NewRules"];
             /**
+             * Format: date-time
+             * @description When an undecided upgrade is expected to take effect. Absent if somebody must act first.
+             */
+            expected?: string;
+            /**
              * Format: int64
              * @description The active protocol version.
              */
             inForce: number;
             /** @description The software that each node receiving the log runs. */
             programs: components["schemas"]["Program"][];
+            /** @description The maximum borrow rates that the upgrade lowers. */
+            rateChanges?: components["schemas"]["RateChange"][];
             /**
              * Format: int64
              * @description The newest protocol version that every node supports. 0 if a node is not connected.
@@ -5455,6 +5479,8 @@ export interface components {
             ready: number;
             /** @description The votes that currently count, and this node's own vote. */
             votes: components["schemas"]["RulesVote"][];
+            /** @description What the upgrade to this node's newest protocol version is waiting for. Absent once it is decided. */
+            waiting?: string[];
         };
         RulesVote: {
             /** @description The member's name. */
@@ -5865,7 +5891,7 @@ export interface components {
                 [key: string]: string;
             };
             paused?: components["schemas"]["Paused"];
-            /** @description The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins. Absent under protocol version 1, where checkpoint is enough. */
+            /** @description The checkpoint as HEIGHT:HEAD:EPOCH:MEMBERS, which stays usable however late the node joins. */
             pin?: string;
             /** @description The current prices, by asset ID. */
             prices: {
@@ -5963,7 +5989,7 @@ export interface components {
             no: number;
             /**
              * Format: int64
-             * @description The number of no votes that cancel the proposal, even after it has passed. Absent before protocol version 5.
+             * @description The number of no votes that cancel the proposal, even after it has passed.
              */
             toCancel?: number;
             /** @description True if the proposal must pass two votes. */
@@ -8837,7 +8863,10 @@ export interface operations {
     "post-guardian-heartbeat": {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The newest protocol version that the guardian supports, a space, and the watcher key's signature of it in hex. Nodes vote for a version only when a quorum of guardians has reported it. */
+                "Coffer-Protocol"?: string;
+            };
             path?: never;
             cookie?: never;
         };
