@@ -86,7 +86,7 @@ var (
 	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians.", "role")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
-	descUpgrade  = desc("coffer_upgrade_wait_seconds", "Seconds since this node first started its release, while the cluster has not decided on that release's protocol version. Otherwise 0.")
+	descUpgrade  = desc("coffer_upgrade_wait_seconds", "Seconds for which this node has run its release, while the cluster has not decided on that release's protocol version. Otherwise 0.")
 	descUrgent   = desc("coffer_urgent_votes_awaited", "Proposals in coffer_votes_awaited that cannot wait a day, such as a halt, a lower cap, an eviction or a key rotation.")
 	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that a backup names and that would be a witness in a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")

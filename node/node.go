@@ -263,6 +263,7 @@ func open(cfg config.Config, g ledger.Genesis, log *slog.Logger, unlock func() (
 	hear(consensus.GossipAccount, "report of the leader's signed entries", cons.HandleAccount)
 	hear(signers.GossipKind, "report of its obstacles", func(from ledger.MemberID, body []byte) error { return n.board.Hear(n.View(), from, body) })
 	hear(upgrade.GossipKind, "readiness for an upgrade", func(from ledger.MemberID, body []byte) error { return n.rules.readiness.Hear(n.View(), from, body) })
+	n.peers.OnDisconnect(func(id p2p.ID) { n.rules.readiness.Disconnected(ledger.MemberID(id)) })
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
 	n.peers.HandleGossip(observing.GossipHints, n.observer.HearHints)
 	metrics.WatchConsensus(n.reg, n.cons.Status)

@@ -216,10 +216,16 @@ func (y rulesYes) defaultText() string {
 	return fmt.Sprintf("upgrade to protocol version %d", y.To)
 }
 
+// counts reports whether a vote that was heard earlier counts now. A hold withdraws its member's vote for the upgrade.
+func (r *rulesPoll) counts(v *ledger.State, w rulesWord) bool {
+	withdrawn := !w.Change.Off && r.readiness.Holds(w.Vote.Member)
+	return w.Change.To == ledger.NewestRules && !withdrawn && v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote)
+}
+
 // reasons returns the sorted reasons of the other members' valid votes for the same change. The caller holds r.mu.
 func (r *rulesPoll) reasons(v *ledger.State, y rulesYes) (texts []string) {
 	for m, w := range r.words {
-		if m != r.self && w.Change.To == y.To && w.Change.Off == y.Off && v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote) {
+		if m != r.self && w.Change.Off == y.Off && r.counts(v, w) {
 			texts = append(texts, w.Change.Text)
 		}
 	}
@@ -233,7 +239,7 @@ func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	defer r.mu.Unlock()
 	votes := map[ledger.RulesChange][]ledger.RulesVote{}
 	for m, w := range r.words {
-		if w.Change.To != ledger.NewestRules || !v.MayChangeRules(w.Change) || !v.TakesVote(w.Change, w.Vote) {
+		if !r.counts(v, w) {
 			delete(r.words, m)
 			continue
 		}
@@ -312,7 +318,7 @@ func (r *rulesPoll) undecidedFor(v *ledger.State) time.Duration {
 	if v.Version == ledger.NewestRules || v.NewRules != nil && v.NewRules.To == ledger.NewestRules || !v.Epoch().Has(r.self) {
 		return 0
 	}
-	return r.clock().Sub(r.readiness.Started())
+	return r.readiness.Ran()
 }
 
 // said returns the votes that this node knows of, including its operator's while that is withheld.
@@ -321,7 +327,7 @@ func (r *rulesPoll) said(v *ledger.State) []client.RulesVote {
 	defer r.mu.Unlock()
 	out := []client.RulesVote{}
 	for m, w := range r.words {
-		if v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote) {
+		if r.counts(v, w) {
 			out = append(out, client.RulesVote{By: r.name(m), To: w.Change.To, Off: w.Change.Off, Text: w.Change.Text, Counts: true})
 		}
 	}

@@ -66,6 +66,11 @@ func (h *voters) restart(i int) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+	for _, other := range h.polls {
+		if other != nil {
+			other.readiness.Disconnected(p.self)
+		}
+	}
 	h.polls[i] = p
 }
 
@@ -171,6 +176,7 @@ func TestNodesVoteAfterTheLastRollbackWindow(t *testing.T) {
 	h.restart(3)
 	want := h.now.Add(3 * oneDay)
 	h.now = h.now.Add(oneDay - time.Second)
+	h.decide()
 	h.restart(3) // This does not begin the window again.
 	if at := h.wantWaiting("the rollback window of " + h.nameOf(3)); at == nil || !at.Equal(want) {
 		t.Errorf("expected at %v, want %v", at, want)
@@ -208,6 +214,7 @@ func TestAHoldStandsUntilItIsLiftedOrOverridden(t *testing.T) {
 				t.Errorf("the record that the previous release reads is %x", yes)
 			}
 			h.now = h.now.Add(oneDay)
+			h.decide()
 			for i := range h.polls {
 				h.restart(i)
 			}
@@ -230,6 +237,7 @@ func TestAHoldStandsUntilItIsLiftedOrOverridden(t *testing.T) {
 func TestARestartedNodeAsksForHoldsBeforeItVotes(t *testing.T) {
 	h := newVoters(t, previousRules)
 	h.now = h.now.Add(oneDay)
+	h.polls[0].say()
 	h.restart(0)
 	h.polls[0].say()
 	if votes := h.polls[0].said(h.s); len(votes) > 0 {
@@ -298,7 +306,7 @@ func TestNodesWaitForAQuorumOfGuardians(t *testing.T) {
 	h.heartbeat(all[0], &all[0])
 	h.heartbeat(all[1], nil)
 	h.heartbeat(all[2], &all[0])
-	h.wantWaiting(fmt.Sprintf("1 of these guardians must still run a release that supports it: %.8s, %.8s", keys[1], keys[2]))
+	h.wantWaiting(fmt.Sprintf("1 of these guardians must still send a heartbeat from a release that supports it: %.8s, %.8s", keys[1], keys[2]))
 
 	pass()
 	h.heartbeat(all[0], nil) // This guardian has rolled back.

@@ -2,28 +2,31 @@ package api_test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 func TestOnlyTheNodeItselfIsServedBeforeAMigration(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules - 2 }))
-	if st, err := w.client.Status(w.ctx); err != nil || st.Rules.InForce != ledger.NewestRules-2 {
-		t.Fatalf("the status: %+v, %v", st, err)
+	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules - 2 })
+	handler := api.New(c, api.Config{})
+	want := func(method, path string, status int) {
+		t.Helper()
+		w := httptest.NewRecorder()
+		if handler.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, path, nil)); w.Code != status {
+			t.Errorf("%s %s: status %d, want %d: %s", method, path, w.Code, status, w.Body)
+		}
 	}
-	if _, err := w.client.Cluster(w.ctx); !client.IsCode(err, "UNAVAILABLE") {
-		t.Errorf("a read of the ledger: %v", err)
-	}
-	if status, _, body := w.post("/v1/requests", map[string]any{}); status != http.StatusServiceUnavailable {
-		t.Errorf("a request gets status %d: %v", status, body)
-	}
-	w.Upgrade(ledger.NewestRules)
-	if _, err := w.client.Cluster(w.ctx); err != nil {
-		t.Errorf("after the migration: %v", err)
-	}
+	want(http.MethodGet, "/v1/status", http.StatusOK)
+	want(http.MethodGet, "/v1/log?from=1", http.StatusNotFound) // This server has no archive.
+	want(http.MethodGet, "/v1/cluster", http.StatusServiceUnavailable)
+	want(http.MethodPost, "/v1/requests", http.StatusServiceUnavailable)
+	c.Upgrade(ledger.NewestRules)
+	want(http.MethodGet, "/v1/cluster", http.StatusOK)
 }
 
 func TestTheStatusAnnouncesALowerMaximumRate(t *testing.T) {

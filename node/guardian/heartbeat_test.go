@@ -162,3 +162,14 @@ func TestEscrowGuardiansWhoCannotSignAreNotWatching(t *testing.T) {
 		t.Errorf("the escrow guardians count as watching, and each reports: %s", r.Alarm)
 	}
 }
+
+// Guardians upgrade before the nodes do, so they watch a cluster that still operates under version 5.
+func TestAGuardianWhoUpgradesFirstKeepsWatching(t *testing.T) {
+	c, g, keyDir := offlineGuardian(t, ledger.GuardianHeartbeats.Since())
+	c.ok(os.Rename(filepath.Join(keyDir, keyFile), g.at(keyFile)))
+	relay := c.acceptHeartbeats(g)
+	r := c.look(g)
+	if n := relay(); !c.State.GuardiansWatching() {
+		t.Errorf("the watcher has sent %d heartbeats and does not count as watching: %+v", n, r)
+	}
+}

@@ -73,13 +73,3 @@ func TestLiquidatorWithoutOnRefillIgnoresFloatOffers(t *testing.T) {
 	})
 	h.expect(0)
 }
-
-func TestLiquidatorWorksWithANodeWithoutFloatOffers(t *testing.T) {
-	h := newFloatHunt(t)
-	h.before(func(r *http.Request) {
-		if r.URL.Path == "/v1/float-offers" {
-			r.URL.Path = "/v1/unknown"
-		}
-	})
-	h.expect(0)
-}

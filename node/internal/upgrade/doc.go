@@ -5,5 +5,6 @@
 // holds the upgrade. Members tell each other about all of this by gossip, because the previous release must be able to
 // read the log meanwhile.
 //
-// A faulty member can delay the automatic vote, but cannot hasten it. Q operators overcome the delay by voting explicitly.
+// A faulty member can delay the automatic vote, but cannot hasten it. Q operators overcome the delay by voting explicitly,
+// or by evicting a member who claims an older release.
 package upgrade

@@ -56,13 +56,46 @@ func signedBy(key string, digest [32]byte, signature []byte) bool {
 	return len(signature) == len(escrow.Signature{}) && escrow.Signature(signature).Verify(key, digest)
 }
 
+// guardianSet is a set of guardians, of whom a quorum must be able to read the ledger.
+type guardianSet struct {
+	name   string
+	keys   []string
+	quorum uint64
+}
+
+// guardianSets returns the appointed sets, and the former sets on which open escrow loans still depend.
+func guardianSets(v *ledger.State) []guardianSet {
+	sets := []guardianSet{
+		{"guardians", v.Params.Guardians, v.Params.GuardianQuorum},
+		{"escrow guardians", v.Params.EscrowGuardians, v.Params.EscrowQuorum},
+	}
+	for e := range v.LentEscrows() {
+		terms := e.Contract.Terms
+		if !slices.ContainsFunc(sets, func(s guardianSet) bool { return s.quorum == terms.Quorum && slices.Equal(s.keys, terms.Guardians) }) {
+			sets = append(sets, guardianSet{"guardians of open escrow loans", terms.Guardians, terms.Quorum})
+		}
+	}
+	return sets
+}
+
+func inAny(sets []guardianSet, key string) bool {
+	return slices.ContainsFunc(sets, func(s guardianSet) bool { return slices.Contains(s.keys, key) })
+}
+
+// AwaitsGuardian reports whether nodes need a guardian's report for an upgrade that is not decided yet.
+func AwaitsGuardian(v *ledger.State, key string) bool {
+	return v.Version < ledger.NewestRules && v.NewRules == nil && inAny(guardianSets(v), key)
+}
+
 // guardians holds the newest report of each guardian.
 type guardians map[string]report
 
-// add keeps a current guardian's report if it is newer than the known one. It returns false for a forged one.
-func (g guardians) add(v *ledger.State, r report) bool {
-	appointed := slices.Contains(v.Params.Guardians, r.Guardian) || slices.Contains(v.Params.EscrowGuardians, r.Guardian)
-	if !appointed || r.Millis <= g[r.Guardian].Millis {
+// maxSkewMillis keeps a report from a wrong clock from outranking all later ones.
+const maxSkewMillis = 600_000
+
+// add keeps the report of a guardian in one of the sets if it is newer than the known one. It returns false for a forged one.
+func (g guardians) add(v *ledger.State, sets []guardianSet, r report) bool {
+	if !inAny(sets, r.Guardian) || r.Millis <= g[r.Guardian].Millis || r.Millis > v.Millis+maxSkewMillis {
 		return true
 	}
 	if !r.authentic(v.Cluster) {
@@ -75,18 +108,16 @@ func (g guardians) add(v *ledger.State, r report) bool {
 // waiting names the guardians who have yet to upgrade, for each set that lacks a quorum without them. A heartbeat that
 // is newer than a guardian's report came from an older release.
 func (g guardians) waiting(v *ledger.State) (reasons []string) {
-	check := func(set string, keys []string, quorum uint64) {
+	for _, set := range guardianSets(v) {
 		var late []string
-		for _, key := range keys {
+		for _, key := range set.keys {
 			if seen, _ := v.GuardianSeen(key); g[key].Version < ledger.NewestRules || g[key].Millis < seen {
 				late = append(late, fmt.Sprintf("%.8s", key))
 			}
 		}
-		if missing := int(quorum) - (len(keys) - len(late)); missing > 0 && len(keys) > 0 {
-			reasons = append(reasons, fmt.Sprintf("%d of these %s must still run a release that supports it: %s", missing, set, strings.Join(late, ", ")))
+		if missing := int(set.quorum) - (len(set.keys) - len(late)); missing > 0 && len(set.keys) > 0 {
+			reasons = append(reasons, fmt.Sprintf("%d of these %s must still send a heartbeat from a release that supports it: %s", missing, set.name, strings.Join(late, ", ")))
 		}
 	}
-	check("guardians", v.Params.Guardians, v.Params.GuardianQuorum)
-	check("escrow guardians", v.Params.EscrowGuardians, v.Params.EscrowQuorum)
 	return reasons
 }

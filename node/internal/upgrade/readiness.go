@@ -19,6 +19,9 @@ const (
 
 	// reportsPerAnnouncement fit into a gossip message.
 	reportsPerAnnouncement = 8
+
+	// savesPerWindow bounds the running time that a restart loses.
+	savesPerWindow = 100
 )
 
 // announcement is what a member tells the others about itself. Add no field, because other releases would reject it.
@@ -34,7 +37,8 @@ type record struct {
 	To      uint64            `cbor:"1,keyasint"` // the protocol version that the holds concern
 	Holds   []ledger.MemberID `cbor:"2,keyasint"` // including those of others, which stand while they are offline
 	Release string            `cbor:"3,keyasint"`
-	Started int64             `cbor:"4,keyasint"` // Unix time, in ms, of the first start of that release
+	// RanMillis is how long that release has run. The time of its first start would also count a week after a rollback.
+	RanMillis uint64 `cbor:"4,keyasint"`
 }
 
 // Peer is what a node knows about another from their connection.
@@ -60,6 +64,7 @@ type Config struct {
 type Readiness struct {
 	cfg    Config
 	opened time.Time
+	before time.Duration // how long the release had run when it was opened
 
 	mu        sync.Mutex
 	record    record
@@ -68,7 +73,7 @@ type Readiness struct {
 	guardians guardians
 }
 
-// Open reads the stored holds, and begins the rollback window if the release is new on this node.
+// Open reads the stored holds, and begins a rollback window if the release is new on this node.
 func Open(cfg Config) (*Readiness, error) {
 	r := &Readiness{cfg: cfg, opened: cfg.Clock(), readyAt: map[ledger.MemberID]time.Time{}, guardians: guardians{}}
 	b, err := cfg.Store.Get(recordName)
@@ -81,11 +86,14 @@ func Open(cfg Config) (*Readiness, error) {
 	if r.record.To != ledger.NewestRules {
 		r.record = record{To: ledger.NewestRules}
 	}
-	if now := r.opened.UnixMilli(); r.record.Release != cfg.Release || r.record.Started > now {
-		r.record.Release, r.record.Started, r.unsaved = cfg.Release, now, true
+	if r.record.Release != cfg.Release {
+		r.record.Release, r.record.RanMillis = cfg.Release, 0
 	}
-	return r, r.save()
+	r.before = millis(r.record.RanMillis)
+	return r, nil
 }
+
+func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
 
 // save writes the record if it has changed. The caller holds r.mu.
 func (r *Readiness) save() error {
@@ -99,12 +107,8 @@ func (r *Readiness) save() error {
 	return nil
 }
 
-// Started returns when this node first started its release.
-func (r *Readiness) Started() time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.UnixMilli(r.record.Started)
-}
+// Ran returns how long this node has run its release, not counting earlier runs under the newest protocol version.
+func (r *Readiness) Ran() time.Duration { return r.before + r.cfg.Clock().Sub(r.opened) }
 
 // Hold sets or lifts this member's hold.
 func (r *Readiness) Hold(on bool) error {
@@ -112,6 +116,20 @@ func (r *Readiness) Hold(on bool) error {
 	defer r.mu.Unlock()
 	r.noteHold(r.cfg.Self, on)
 	return r.save()
+}
+
+// Holds reports whether a member is known to hold the upgrade.
+func (r *Readiness) Holds(m ledger.MemberID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.holds(m)
+}
+
+// Disconnected forgets the end of a member's rollback window, because it may return with another release.
+func (r *Readiness) Disconnected(m ledger.MemberID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.readyAt, m)
 }
 
 func (r *Readiness) holds(m ledger.MemberID) bool { return slices.Contains(r.record.Holds, m) }
@@ -127,16 +145,18 @@ func (r *Readiness) noteHold(m ledger.MemberID, on bool) {
 }
 
 // Announce returns this member's announcement. An operator who has voted explicitly waives their rollback window.
-// It also stores the holds that were heard, so that a peer's messages cause no more writes than this node's own.
+// It also stores the running time and the holds that were heard, so that a peer's messages cause no more writes than this node's own.
 func (r *Readiness) Announce(v *ledger.State, waived bool) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := announcement{To: ledger.NewestRules, Hold: r.holds(r.cfg.Self)}
-	r.readyAt[r.cfg.Self] = r.cfg.Clock()
 	if !waived {
-		r.readyAt[r.cfg.Self] = time.UnixMilli(r.record.Started).Add(Window(v))
+		a.WaitMillis = uint64(max(0, Window(v)-r.Ran()).Milliseconds())
 	}
-	a.WaitMillis = uint64(max(0, r.readyAt[r.cfg.Self].Sub(r.cfg.Clock()).Milliseconds()))
+	r.readyAt[r.cfg.Self] = r.cfg.Clock().Add(millis(a.WaitMillis))
+	if r.Ran() >= millis(r.record.RanMillis)+Window(v)/savesPerWindow {
+		r.record.RanMillis, r.unsaved = uint64(r.Ran().Milliseconds()), true
+	}
 	for _, known := range r.guardians { // The random order gives each report its turn.
 		if len(a.Reports) < reportsPerAnnouncement {
 			a.Reports = append(a.Reports, known)
@@ -151,15 +171,16 @@ func (r *Readiness) Hear(v *ledger.State, from ledger.MemberID, body []byte) err
 	if err := ledger.Unmarshal(body, &a); err != nil {
 		return err
 	}
-	if a.To != ledger.NewestRules || !v.Epoch().Has(from) {
+	if a.To != ledger.NewestRules || v.Version == ledger.NewestRules || !v.Epoch().Has(from) {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.noteHold(from, a.Hold)
-	r.readyAt[from] = r.cfg.Clock().Add(time.Duration(min(a.WaitMillis, uint64(Window(v).Milliseconds()))) * time.Millisecond)
+	sets := guardianSets(v)
+	r.readyAt[from] = r.cfg.Clock().Add(millis(min(a.WaitMillis, uint64(Window(v).Milliseconds()))))
 	for _, passed := range a.Reports[:min(len(a.Reports), reportsPerAnnouncement)] {
-		if !r.guardians.add(v, passed) {
+		if !r.guardians.add(v, sets, passed) {
 			return errors.New("a guardian's report has an invalid signature")
 		}
 	}
@@ -168,9 +189,12 @@ func (r *Readiness) Hear(v *ledger.State, from ledger.MemberID, body []byte) err
 
 // HearGuardian records the value of a heartbeat's ReportHeader, if it is authentic.
 func (r *Readiness) HearGuardian(v *ledger.State, h ledger.Heartbeat, header string) {
+	if v.Version == ledger.NewestRules {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.guardians.add(v, parseReport(h, header))
+	r.guardians.add(v, guardianSets(v), parseReport(h, header))
 }
 
 // Wait describes what an upgrade is waiting for. It has no reasons if the cluster is ready.
@@ -208,7 +232,7 @@ func (r *Readiness) Wait(v *ledger.State) Wait {
 		case !peer.Connected:
 		case peer.Rules < ledger.NewestRules:
 			w.Unsupported = true
-			blocked(m.Name + " must install a release that supports it")
+			blocked(m.Name + " must install a release that supports it, or be evicted")
 		case !member:
 		case !announced:
 			blocked(m.Name + " has not reported yet whether it is ready")

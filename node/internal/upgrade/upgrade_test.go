@@ -15,18 +15,19 @@ import (
 
 func TestOnlyTestnetsShortenTheWindow(t *testing.T) {
 	const local, sepolia, ethereum, base, unknown = "eip155:1337", "eip155:11155111", "eip155:1", "eip155:8453", "eip155:137"
+	const regtest = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
 	for _, test := range []struct {
 		chains []string
 		notice uint64
 		want   time.Duration
 	}{
-		{[]string{local}, 10, time.Minute},
-		{[]string{sepolia, unknown}, 3600, 30 * time.Minute},
+		{[]string{local, regtest}, 10, time.Minute},
+		{[]string{sepolia, "eip155:84532"}, 3600, 30 * time.Minute},
 		{[]string{sepolia}, 7 * 86_400, day},
 		{[]string{ethereum}, 10, day},
 		{[]string{local, base}, 10, day},
 		{[]string{local, address.ICPMainnet}, 10, day},
-		{[]string{unknown}, 10, day},
+		{[]string{sepolia, unknown}, 10, day},
 	} {
 		v := &ledger.State{Params: ledger.Params{SetSeconds: test.notice}}
 		for _, id := range test.chains {
@@ -39,22 +40,19 @@ func TestOnlyTestnetsShortenTheWindow(t *testing.T) {
 }
 
 func TestEachReleaseHasItsOwnWindow(t *testing.T) {
-	store, first := workertest.Notes{}, time.Unix(1_800_000_000, 0)
+	store, now := workertest.Notes{}, time.Unix(1_800_000_000, 0)
 	for _, start := range []struct {
-		why, release string
-		now, want    time.Time
-	}{
-		{"the first start", "0.7.0", first, first},
-		{"a restart", "0.7.0", first.Add(time.Hour), first},
-		{"a corrected clock", "0.7.0", first.Add(-day), first.Add(-day)},
-		{"a fixed release", "0.7.1", first.Add(day), first.Add(day)},
-	} {
-		r, err := Open(Config{Release: start.release, Store: store, Clock: func() time.Time { return start.now }})
+		release string
+		want    time.Duration
+	}{{"0.7.0", time.Hour}, {"0.7.0", 2 * time.Hour}, {"0.7.1", time.Hour}} {
+		now = now.Add(day) // The node is stopped, or runs the previous release.
+		r, err := Open(Config{Release: start.release, Store: store, Clock: func() time.Time { return now }})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !r.Started().Equal(start.want) {
-			t.Errorf("after %s the window begins at %v, want %v", start.why, r.Started(), start.want)
+		now = now.Add(time.Hour)
+		if _, err := r.Announce(&ledger.State{}, false); err != nil || r.Ran() != start.want {
+			t.Errorf("%s has run for %v, want %v: %v", start.release, r.Ran(), start.want, err)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -21,7 +20,7 @@ const (
 // It is a day, and on a testnet at most half of the notice. It is derived from the ledger, because the previous release
 // does not start with an unknown setting in node.toml, and so that no setting can shorten it on a main network.
 func Window(v *ledger.State) time.Duration {
-	if !isTestnet(v.Chains) {
+	if slices.ContainsFunc(v.Chains, mayHaveValue) {
 		return day
 	}
 	return min(max(Notice(v)/2, shortestWindow), day)
@@ -30,18 +29,13 @@ func Window(v *ledger.State) time.Duration {
 // Notice returns the time from the decision on a protocol version until it takes effect.
 func Notice(v *ledger.State) time.Duration { return time.Duration(v.Params.SetSeconds) * time.Second }
 
-// isTestnet reports whether a chain is a known test network, and none is a known main network.
-func isTestnet(chains []ledger.ChainParam) (test bool) {
-	known := address.Networks()
-	for _, r := range address.Rollups() {
-		known = append(known, r.Network)
-	}
-	for _, c := range chains {
-		i := slices.IndexFunc(known, func(n address.Network) bool { return n.CAIP2 == c.CAIP2 })
-		if i >= 0 && !known[i].Test {
-			return false
-		}
-		test = test || i >= 0 || slices.Contains(mishap.TestChains, c.CAIP2)
-	}
-	return test
+// localChains are the chains of a local testnet, besides those in regtest mode and the public test networks.
+var localChains = []string{"eip155:1337", "eip155:1338", "eip155:1339", "icp:test"}
+
+// mayHaveValue reports whether a chain is not known to be a test network.
+func mayHaveValue(c ledger.ChainParam) bool {
+	_, utxo, _ := address.UTXONetwork(c.CAIP2)
+	rollup, _ := address.RollupNamed(c.CAIP2)
+	public := slices.ContainsFunc(address.Networks(), func(n address.Network) bool { return n.CAIP2 == c.CAIP2 && n.Test })
+	return !public && !rollup.Test && utxo != address.Regtest && utxo != address.LitecoinRegtest && !slices.Contains(localChains, c.CAIP2)
 }
