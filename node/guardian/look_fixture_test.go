@@ -237,6 +237,11 @@ func (c *servedCluster) round() {
 			seen[name], c.cursors[name], err = chain.Watch(c.t.Context(), plan.ChainView(c.State, name), c.cursors[name])
 			c.ok(err)
 		}
+		for i := range seen[name].Inflows {
+			if !c.State.Has(ledger.EtherDuringSweeps) { // The members of such a cluster run a release without this field.
+				seen[name].Inflows[i].Fact.Balance = fixed.Int{}
+			}
+		}
 	}
 	if c.bitcoin != nil {
 		seen[ledger.Bitcoin] = c.bitcoin()
