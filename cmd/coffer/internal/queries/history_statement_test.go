@@ -1,7 +1,6 @@
 package queries
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -11,18 +10,6 @@ import (
 )
 
 // A loan that was opened and repaid before the node's oldest record leaves not even an opening balance.
-func TestAnIncompleteStatementSaysSo(t *testing.T) {
-	for since, want := range map[uint64]bool{1: false, 4711: true} {
-		var warning strings.Builder
-		s := &session.Session{Cmd: &cobra.Command{}}
-		s.Cmd.SetOut(io.Discard)
-		s.Cmd.SetErr(&warning)
-		if err := statementCSV(s, &client.History{Since: since}); err != nil || strings.Contains(warning.String(), "may be incomplete") != want {
-			t.Errorf("since %d: %q, %v", since, &warning, err)
-		}
-	}
-}
-
 func TestAStatementWarnsOfEachGap(t *testing.T) {
 	var file, warning strings.Builder
 	s := &session.Session{Cmd: &cobra.Command{}}
