@@ -227,11 +227,6 @@ func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
 	}
 }
 
-func (w payeeWorld) knows(asset string, to address.CAIP10) bool {
-	a, _ := w.State.Asset(asset)
-	return a.Knows(to.Address)
-}
-
 func TestRules2StillPayASystemCanister(t *testing.T) {
 	w := newPayeeWorld(t)
 	w.State.Version = 2
