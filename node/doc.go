@@ -24,6 +24,7 @@
 //	backups      internal/keeping    writes a backup when key shares or settings are not yet in one
 //	obstacles    internal/signers    tells the other members whether this node can sign
 //	seats        this package        keeps the list of permitted peers in line with the committee
+//	rules poll   this package        votes on the protocol version, when internal/upgrade or migration.go allows it
 //
 // [Open] creates the workers, and [Node.Run] runs them. Each worker owns its state and reaches the
 // others through small interfaces. Workers see their node as a worker.Member (internal/worker), and
