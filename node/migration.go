@@ -63,8 +63,7 @@ func (c *migrationCheck) obstacle(v *ledger.State, s consensus.Status) string {
 	if v.Height < s.Promised || s.Unapplied > maxReadyLag {
 		return "this node is still replaying its log"
 	}
-	// Beside members of an earlier release the ledger advances, and the trial is repeated as often as the vote is signed.
-	if c.tried == nil || c.tried.Version != v.Version || v.Millis >= c.tried.Millis+rulesSignAgain {
+	if c.tried != v {
 		c.tried, c.err = v, v.TryMigration()
 	}
 	if c.err != nil {

@@ -107,17 +107,16 @@ func (r *rulesPoll) setYes(y rulesYes) error {
 	return nil
 }
 
-// hear records another member's vote, if it is valid.
+// hear replaces another member's vote. Anything but a valid vote withdraws it.
 func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 	var w rulesWord
-	m, v := ledger.MemberID(from), r.View()
-	if ledger.Unmarshal(body, &w) != nil || w.Vote.Member != m || !v.MayChangeRules(w.Change) || !v.TakesVote(w.Change, w.Vote) {
-		r.log.Debug("rejected a peer's vote on the protocol version", slog.String("peer", r.name(m)))
-		return
-	}
+	m := ledger.MemberID(from)
+	valid := ledger.Unmarshal(body, &w) == nil && w.Vote.Member == m && w.counts(r.View())
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.words[m] = w
+	if delete(r.words, m); valid {
+		r.words[m] = w
+	}
 }
 
 // run periodically sends this member's vote, and submits a change for which Q members have voted.
@@ -150,21 +149,21 @@ func (r *rulesPoll) checkMigration(v *ledger.State) {
 	r.obstacle = obstacle
 }
 
-// say tells the peers whether this member is ready for a new version, and sends its vote if it casts one now.
+// say tells the peers whether this member is ready for a new version, and how it votes now.
 func (r *rulesPoll) say() {
 	v := r.View()
 	if v.Version == ledger.NewestRules || !v.Epoch().Has(r.self) {
 		return
 	}
 	r.mu.Lock()
-	waived := r.yes.To == ledger.NewestRules && !r.yes.Off
+	voted := r.yes.To == ledger.NewestRules && !r.yes.Off
 	r.mu.Unlock()
-	announcement, err := r.readiness.Announce(v, waived)
-	err = errors.Join(err, r.peers.Broadcast(upgrade.GossipKind, announcement))
+	announcement, err := r.readiness.Announce(v, voted)
+	var word []byte // An empty one withdraws this member's last vote, which would be valid for two more minutes.
 	if w, ok := r.vote(v); ok {
-		err = errors.Join(err, r.peers.Broadcast(gossipRules, ledger.Marshal(w)))
+		word = ledger.Marshal(w)
 	}
-	if err != nil {
+	if err = errors.Join(err, r.peers.Broadcast(upgrade.GossipKind, announcement), r.peers.Broadcast(gossipRules, word)); err != nil {
 		r.log.Warn("cannot take part in the vote on the protocol version", slog.Any("err", err))
 	}
 }
@@ -216,16 +215,14 @@ func (y rulesYes) defaultText() string {
 	return fmt.Sprintf("upgrade to protocol version %d", y.To)
 }
 
-// counts reports whether a vote that was heard earlier counts now. A hold withdraws its member's vote for the upgrade.
-func (r *rulesPoll) counts(v *ledger.State, w rulesWord) bool {
-	withdrawn := !w.Change.Off && r.readiness.Holds(w.Vote.Member)
-	return w.Change.To == ledger.NewestRules && !withdrawn && v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote)
+func (w rulesWord) counts(v *ledger.State) bool {
+	return w.Change.To == ledger.NewestRules && v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote)
 }
 
 // reasons returns the sorted reasons of the other members' valid votes for the same change. The caller holds r.mu.
 func (r *rulesPoll) reasons(v *ledger.State, y rulesYes) (texts []string) {
 	for m, w := range r.words {
-		if m != r.self && w.Change.Off == y.Off && r.counts(v, w) {
+		if m != r.self && w.Change.Off == y.Off && w.counts(v) {
 			texts = append(texts, w.Change.Text)
 		}
 	}
@@ -239,7 +236,7 @@ func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	defer r.mu.Unlock()
 	votes := map[ledger.RulesChange][]ledger.RulesVote{}
 	for m, w := range r.words {
-		if !r.counts(v, w) {
+		if !w.counts(v) {
 			delete(r.words, m)
 			continue
 		}
@@ -276,8 +273,10 @@ func (r *rulesPoll) take(in client.RulesWord) error {
 	r.mu.Unlock()
 	next.Text = cmp.Or(next.Text, next.defaultText())
 	switch decided := v.NewRules != nil; {
-	case decided == in.Yes: // There is nothing to decide, so this only withdraws the operator's earlier vote.
+	case !decided && !in.Yes: // There is nothing to cancel.
 		next = rulesYes{}
+	case decided && in.Yes: // This replaces the operator's vote to cancel.
+		next.Text = next.defaultText()
 	case !v.MayChangeRules(next.change(v)):
 		return errors.New("the reason must be one line of at most 280 bytes")
 	}
@@ -327,7 +326,7 @@ func (r *rulesPoll) said(v *ledger.State) []client.RulesVote {
 	defer r.mu.Unlock()
 	out := []client.RulesVote{}
 	for m, w := range r.words {
-		if r.counts(v, w) {
+		if w.counts(v) {
 			out = append(out, client.RulesVote{By: r.name(m), To: w.Change.To, Off: w.Change.Off, Text: w.Change.Text, Counts: true})
 		}
 	}

@@ -404,5 +404,6 @@ func TestNoVoteForAMigrationThatMayFail(t *testing.T) {
 	h.wantWaiting("differs from what it approved")
 	h.status = consensus.Status{}
 	h.s.Converting = &ledger.Conversion{To: 5} // Version 5 has no such walk.
+	h.app.publish()
 	h.wantWaiting("a trial of the migration failed")
 }

@@ -63,17 +63,23 @@ type guardianSet struct {
 	quorum uint64
 }
 
-// guardianSets returns the appointed sets, and the former sets on which open escrow loans still depend.
-func guardianSets(v *ledger.State) []guardianSet {
-	sets := []guardianSet{
-		{"guardians", v.Params.Guardians, v.Params.GuardianQuorum},
-		{"escrow guardians", v.Params.EscrowGuardians, v.Params.EscrowQuorum},
+// guardianSets returns every set on which something depends: the appointed ones, and those that bonds and loans name.
+func guardianSets(v *ledger.State) (sets []guardianSet) {
+	add := func(name string, keys []string, quorum uint64) {
+		if len(keys) > 0 && !slices.ContainsFunc(sets, func(s guardianSet) bool { return s.quorum == quorum && slices.Equal(s.keys, keys) }) {
+			sets = append(sets, guardianSet{name, keys, quorum})
+		}
+	}
+	add("guardians", v.Params.Guardians, v.Params.GuardianQuorum)
+	add("escrow guardians", v.Params.EscrowGuardians, v.Params.EscrowQuorum)
+	former := func(key string) bool { return !slices.Contains(v.Params.Guardians, key) }
+	for _, b := range v.External.All() {
+		if voucher, _ := v.Vouchers.Get(b.Address); v.BondCounts(b) > 0 { // It counts only if present guardians can slash it.
+			add("guardians of earlier bonds", slices.DeleteFunc(slices.Clone(voucher.Terms.Guardians), former), uint64(voucher.Terms.Quorum))
+		}
 	}
 	for e := range v.LentEscrows() {
-		terms := e.Contract.Terms
-		if !slices.ContainsFunc(sets, func(s guardianSet) bool { return s.quorum == terms.Quorum && slices.Equal(s.keys, terms.Guardians) }) {
-			sets = append(sets, guardianSet{"guardians of open escrow loans", terms.Guardians, terms.Quorum})
-		}
+		add("guardians of open escrow loans", e.Contract.Terms.Guardians, e.Contract.Terms.Quorum)
 	}
 	return sets
 }
@@ -115,7 +121,7 @@ func (g guardians) waiting(v *ledger.State) (reasons []string) {
 				late = append(late, fmt.Sprintf("%.8s", key))
 			}
 		}
-		if missing := int(set.quorum) - (len(set.keys) - len(late)); missing > 0 && len(set.keys) > 0 {
+		if missing := int(set.quorum) - (len(set.keys) - len(late)); missing > 0 {
 			reasons = append(reasons, fmt.Sprintf("%d of these %s must still send a heartbeat from a release that supports it: %s", missing, set.name, strings.Join(late, ", ")))
 		}
 	}

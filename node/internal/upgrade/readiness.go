@@ -29,7 +29,8 @@ type announcement struct {
 	To         uint64   `cbor:"1,keyasint"`
 	WaitMillis uint64   `cbor:"2,keyasint"` // until the sender's rollback window ends
 	Hold       bool     `cbor:"3,keyasint"`
-	Reports    []report `cbor:"4,keyasint"`
+	Voted      bool     `cbor:"4,keyasint"` // Only the operator's vote lifts a hold, which a restored node may have lost.
+	Reports    []report `cbor:"5,keyasint"`
 }
 
 // record is what survives a restart.
@@ -118,13 +119,6 @@ func (r *Readiness) Hold(on bool) error {
 	return r.save()
 }
 
-// Holds reports whether a member is known to hold the upgrade.
-func (r *Readiness) Holds(m ledger.MemberID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.holds(m)
-}
-
 // Disconnected forgets the end of a member's rollback window, because it may return with another release.
 func (r *Readiness) Disconnected(m ledger.MemberID) {
 	r.mu.Lock()
@@ -146,11 +140,11 @@ func (r *Readiness) noteHold(m ledger.MemberID, on bool) {
 
 // Announce returns this member's announcement. An operator who has voted explicitly waives their rollback window.
 // It also stores the running time and the holds that were heard, so that a peer's messages cause no more writes than this node's own.
-func (r *Readiness) Announce(v *ledger.State, waived bool) ([]byte, error) {
+func (r *Readiness) Announce(v *ledger.State, voted bool) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	a := announcement{To: ledger.NewestRules, Hold: r.holds(r.cfg.Self)}
-	if !waived {
+	a := announcement{To: ledger.NewestRules, Hold: r.holds(r.cfg.Self), Voted: voted}
+	if !voted {
 		a.WaitMillis = uint64(max(0, Window(v)-r.Ran()).Milliseconds())
 	}
 	r.readyAt[r.cfg.Self] = r.cfg.Clock().Add(millis(a.WaitMillis))
@@ -176,7 +170,9 @@ func (r *Readiness) Hear(v *ledger.State, from ledger.MemberID, body []byte) err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.noteHold(from, a.Hold)
+	if a.Hold || a.Voted {
+		r.noteHold(from, a.Hold)
+	}
 	sets := guardianSets(v)
 	r.readyAt[from] = r.cfg.Clock().Add(millis(min(a.WaitMillis, uint64(Window(v).Milliseconds()))))
 	for _, passed := range a.Reports[:min(len(a.Reports), reportsPerAnnouncement)] {
