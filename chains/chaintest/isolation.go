@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -101,13 +100,9 @@ func brokenToken(t *testing.T, w Numbered) {
 	}
 	e := &eye{chain: w.Adapter(t)}
 	e.look(t, "the head", always)
-	if clock, ok := w.(interface{ Pass(time.Duration) }); ok { // ICP first makes sure that the ledger is current.
-		sender, _, _ := strings.Cut(w.Batch(t).Anchor.Name, ":")
-		e.view.Vaults = []string{sender}
-		e.view.Sequence = func(string) (uint64, bool) { return math.MaxUint32, true }
-		clock.Pass(10 * time.Minute)
-		e.look(t, "the head", always)
-	}
+	sender, _, _ := strings.Cut(w.Batch(t).Anchor.Name, ":")
+	e.view.Vaults = []string{sender}
+	e.view.Sequence = func(name string) (uint64, bool) { return ledger.AnchorSequence(name) + math.MaxUint32, true }
 	e.view.Gas = map[string]ledger.GasAsk{"broken": tokens.BreakToken(t)}
 	deposit := w.Deposit(t)
 	e.watch(map[string]uint64{deposit.Address: 0})

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
@@ -96,8 +95,6 @@ func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
 	t.Cleanup(func() { c.setSpoil(nil) })
 	return ledger.GasAsk{Chain: ledger.ICP, From: vault, To: vault, Data: []byte(token), Value: fixed.New(1)}
 }
-
-func (c *contract) Pass(d time.Duration) { c.pass(d) }
 
 // Interferences implements chaintest.Strangers.
 func (c *contract) Interferences() map[string]func(*testing.T, chaintest.Batch, string) {
