@@ -100,9 +100,11 @@ func brokenToken(t *testing.T, w Numbered) {
 	}
 	e := &eye{chain: w.Adapter(t)}
 	e.look(t, "the head", always)
-	sender, _, _ := strings.Cut(w.Batch(t).Anchor.Name, ":")
-	e.view.Vaults = []string{sender}
-	e.view.Sequence = func(name string) (uint64, bool) { return ledger.AnchorSequence(name) + math.MaxUint32, true }
+	if anchor := w.Batch(t).Anchor.Name; ledger.AnchorSequence(anchor) != 0 { // ICP isolates a token by its own sequence.
+		sender, _, _ := strings.Cut(anchor, ":")
+		e.view.Vaults = []string{sender}
+		e.view.Sequence = func(name string) (uint64, bool) { return ledger.AnchorSequence(name) + math.MaxUint32, true }
+	}
 	e.view.Gas = map[string]ledger.GasAsk{"broken": tokens.BreakToken(t)}
 	deposit := w.Deposit(t)
 	e.watch(map[string]uint64{deposit.Address: 0})

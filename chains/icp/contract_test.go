@@ -48,8 +48,9 @@ func (c *contract) Adapter(t *testing.T) chains.Chain { return c.adapter(t) }
 
 func (c *contract) Batch(*testing.T) chaintest.Batch {
 	c.made++
-	one := c.plan(c.made, 0, nil)
-	two := c.plan(c.made, 1, func(p *ledger.NumberedTx) { p.Created, p.Expiry = one.Numbered.Created, one.Numbered.Expiry+1 })
+	number := ledger.TokenSequence("") + c.made
+	one := c.plan(number, 0, nil)
+	two := c.plan(number, 1, func(p *ledger.NumberedTx) { p.Created, p.Expiry = one.Numbered.Created, one.Numbered.Expiry+1 })
 	return chaintest.Batch{
 		Addresses: map[string]uint64{vaultID: 0}, Anchor: anchor(one, two), SignAll: sign,
 		Pays: []ledger.Payment{{Asset: "icp", To: one.Numbered.To, Amount: one.Numbered.Amount}},
