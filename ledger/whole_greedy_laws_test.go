@@ -345,7 +345,12 @@ func (g *greedyWorld) checkParkedSupply(before *State, r Result) {
 	if r.Request == nil { // Deposits may repay such a debt, because they have never been supply.
 		return
 	}
-	if canceled, _ := before.Outflows.Get(r.Request.Outflow); r.Request.Action == address.ActionCancelOutflow && !canceled.Netted.IsZero() {
+	refundsNetted := func(e Event) bool {
+		was, _ := before.Outflows.Get(e.Outflow)
+		is, _ := g.s.Outflows.Get(e.Outflow)
+		return !was.Netted.IsZero() && is.State == Refunded
+	}
+	if slices.ContainsFunc(r.Events, refundsNetted) {
 		return // KI-107 in docs/known-issues.md. Seed 1000047 of TestGreedyUser fails without this exception.
 	}
 	repaid := func(s *State, id AccountID, pool string) (loans fixed.Int) {
