@@ -54,7 +54,7 @@ type rulesPoll struct {
 	*member
 	rulesNeeds
 	readiness *upgrade.Readiness
-	migration migrationCheck // only checkMigration uses it
+	migration migrationCheck // only the goroutine of run uses it
 
 	mu       sync.Mutex
 	yes      rulesYes                      // this node's operator's vote
@@ -126,6 +126,8 @@ func (r *rulesPoll) run(ctx context.Context) {
 	for worker.Wait(ctx, tick.C) {
 		if v := r.View(); v.NeedsMigration() && v.Epoch().Has(r.self) {
 			r.checkMigration(v)
+		} else {
+			r.migration = migrationCheck{} // This frees the state of the last trial.
 		}
 		r.say()
 		d := r.decision(r.View())
